@@ -72,7 +72,8 @@ public struct Opening: Sendable {
 
     func text(greeting: ((Opening) -> String?)?) -> String {
         let open: String? = urls.isEmpty ? nil : "The \(noun) is open at \(urls.joined(separator: " and "))"
-        let paragraphs: [String?] = lists + [notes.isEmpty ? nil : notes.joined(separator: "\n"), open, greeting?(self)]
+        let paragraphs: [String?] =
+            lists + [notes.isEmpty ? nil : notes.joined(separator: "\n"), open, greeting?(self)]
         return paragraphs.compactMap(\.self).joined(separator: "\n\n")
     }
 }

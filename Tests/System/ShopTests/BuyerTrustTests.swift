@@ -6,22 +6,20 @@ import Testing
 
 /// Tests the amount that a buyer is charged, and the data and attempts that are denied to strangers.
 struct BuyerTrustTests {
-    private static let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .dashboard]
-
     @Test(arguments: ["rows", "crdt"])
     func `an order is for the cart that it names, and stays off the public page`(carts: String) async throws {
-        try await ServiceBench.run(Self.parts, variables: ["SHOP_CARTS": carts]) { bench in
-            let token = try await bench.newUser().tokens.accessToken
+        try await ServiceBench.run(variables: ["SHOP_CARTS": carts]) { bench in
+            let token = try await bench.newUser().accessToken
             func add() async throws -> String {
                 let added = try await bench.call(
-                    "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
+                    "POST", "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
                 return added.headers["etag"] ?? "none"
             }
             @Sendable func order(_ tag: String, key: String = "k", _ more: String = "") async throws
                 -> ServiceBench.Response
             {
                 try await bench.call(
-                    "POST", .order, "/orders", token: token,
+                    "POST", "/orders", token: token,
                     headers: [("content-type", "application/json"), ("if-match", tag), ("idempotency-key", key)],
                     body: Array(#"{"card_number":"4242424242424242"\#(more)}"#.utf8))
             }
@@ -40,14 +38,13 @@ struct BuyerTrustTests {
                 return try await group.reduce(into: [Int]()) { $0.append($1) }
             }
             #expect(statuses.sorted() == [201, 409, 409, 409, 409, 409])
-            let list = try await bench.call("GET", .order, "/orders", token: token)
+            let list = try await bench.call("GET", "/orders", token: token)
             #expect(try list.decode(as: Customer.Page.self).orders.count == 2)
 
             let id = try placed.decode(as: Customer.Placed.self).id
-            let front = String(decoding: try await bench.call("GET", .dashboard, "/").body, as: UTF8.self)
+            let front = try await bench.call("GET", "/").text
             #expect(front.contains("14.90 EUR") && !front.contains(id) && !front.contains("127.0.0.1"))
-            let full = try await bench.call("GET", .dashboard, Dashboard.path).body
-            #expect(String(decoding: full, as: UTF8.self).contains(id))
+            #expect(try await bench.call("GET", Dashboard.path, at: "dashboard-1").text.contains(id))
         }
     }
 
@@ -71,12 +68,5 @@ struct BuyerTrustTests {
         }
         #expect(await Set(statuses("correct horse")) == [200])
         #expect(await Set(statuses("wrong horse")) == [401, 429])
-    }
-
-    @Test(arguments: ["unknown-card-token", "cart-changed", "charge-differs"])
-    func `a buyer does not see the details of an internal rejection`(slug: String) throws {
-        let rejection = try #require(Problem(slug, status: 409, detail: "internal").asStepError as? SagaAbort)
-        #expect(rejection.reason.hasSuffix("order again."))
-        #expect(Problem(slug, status: 409, detail: "internal").isUnexpectedRejection == (slug == "charge-differs"))
     }
 }

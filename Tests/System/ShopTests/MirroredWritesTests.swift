@@ -6,14 +6,14 @@ import Testing
 
 struct MirroredWritesTests {
     @Test func `a mirrored order changes no cart, order or stock, and mirrored reads are served`() async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order]) { bench in
-            let (token, mark) = (try await bench.newUser().tokens.accessToken, [("apus-mirror", "1")])
+        try await ServiceBench.run { bench in
+            let (token, mark) = (try await bench.newUser().accessToken, [("apus-mirror", "1")])
             _ = try await bench.call(
-                "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
+                "POST", "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1])
             func state() async throws -> [[String: JSONValue]] {
                 var bodies: [[String: JSONValue]] = []
-                for (part, path) in [(ShopPart.cart, "/cart"), (.order, "/orders"), (.inventory, "/products")] {
-                    let response = try await bench.call("GET", part, path, token: token, headers: mark)
+                for path in ["/cart", "/orders", "/products"] {
+                    let response = try await bench.call("GET", path, token: token, headers: mark)
                     #expect(response.status == 200)
                     bodies.append(response.json)
                 }
@@ -21,7 +21,7 @@ struct MirroredWritesTests {
             }
             let before = try await state()
             let order = try await bench.call(
-                "POST", .order, "/orders", token: token, headers: mark + [("idempotency-key", "k")],
+                "POST", "/orders", token: token, headers: mark + [("idempotency-key", "k")],
                 body: Array(#"{"card_number":"4242424242424242"}"#.utf8))
             #expect(order.status == 403 && order.headers["apus-mirror"] == "refused")
             #expect(try await state() == before)

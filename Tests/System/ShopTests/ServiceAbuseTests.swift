@@ -9,57 +9,41 @@ import Testing
 
 /// Sends seeded random requests, most of them invalid, to every service. None may cause a server error.
 @Suite struct ServiceAbuseTests {
-    static let requestsPerService = Search.count(150, of: 1200)
+    static let requestCount = Search.count(600, of: 6_000)
 
     struct Attack: Sendable {
         var method: String
         var path: String
+        /// Nil for the public port.
+        var instance: String?
         var headers: [(String, String)] = []
         var body: [UInt8]?
     }
 
-    /// Each service's paths with a valid body, from which the attacks are derived.
-    static let targets: [ShopPart: [(String, String, JSONValue?)]] = [
-        .user: [
-            ("POST", "/users", ["name": "Ada", "email": "ada@example.org", "password": "correct horse"]),
-            ("GET", "/users/x", nil),
-        ],
-        .auth: [
-            ("POST", "/auth/login", ["email": "ada@example.org", "password": "correct horse"]),
-            ("POST", "/auth/refresh", ["refresh_token": "abc"]), ("POST", "/auth/logout", ["refresh_token": "abc"]),
-            ("GET", "/.well-known/jwks.json", nil),
-        ],
-        .cart: [
-            ("GET", "/cart", nil), ("POST", "/cart", ["product_id": "enamel-mug", "quantity": 1]),
-            ("DELETE", "/cart/enamel-mug", nil), ("GET", "/internal/carts/u1", nil),
-            ("POST", "/internal/carts/u1/checkout", ["order_id": "o1", "version": 1]),
-            ("POST", "/internal/carts/u1/restore", ["order_id": "o1"]),
-        ],
-        .inventory: [
-            ("GET", "/products", nil), ("GET", "/products/enamel-mug", nil), ("GET", "/internal/products?ids=a,b", nil),
-            (
-                "POST", "/internal/reservations",
-                ["order_id": "o1", "lines": [["product_id": "enamel-mug", "quantity": 1]]]
-            ),
-            ("POST", "/internal/reservations/o1/commit", [:]), ("POST", "/internal/reservations/o1/release", [:]),
-        ],
-        .payment: [
-            ("POST", "/internal/cards", ["card_number": "4242424242424242"]),
-            (
-                "POST", "/internal/charges",
-                ["order_id": "o1", "amount": 100, "currency": "EUR", "card_token": "abc"]
-            ),
-            ("POST", "/internal/charges/o1/refund", [:]),
-        ],
+    /// The paths with a valid body, from which the attacks are derived.
+    static let targets: [(String, String, JSONValue?)] = [
+        ("POST", "/users", ["name": "Ada", "email": "ada@example.org", "password": "correct horse"]),
+        ("GET", "/users/x", nil), ("DELETE", "/users/x", ["password": "correct horse"]),
+        ("POST", "/users/password-resets/confirm", ["token": "abc", "new_password": "correct horse"]),
+        ("POST", "/auth/login", ["email": "ada@example.org", "password": "correct horse"]),
+        ("POST", "/auth/refresh", ["refresh_token": "abc"]), ("GET", "/.well-known/jwks.json", nil),
+        ("GET", "/cart", nil), ("POST", "/cart", ["product_id": "enamel-mug", "quantity": 1]),
+        ("PUT", "/cart/enamel-mug", ["quantity": 1]), ("DELETE", "/cart/enamel-mug", nil),
+        ("GET", "/products", nil), ("GET", "/products/enamel-mug", nil),
+        ("GET", "/orders", nil), ("GET", "/orders/o1", nil), ("POST", "/orders", ["card_number": "4242424242424242"]),
+        ("POST", "/internal/reservations/o1/commit", [:]), ("POST", "/internal/reservations/o1/release", [:]),
+        ("POST", "/internal/charges/o1/refund", [:]), ("POST", "/auth/logout", ["refresh_token": "abc"]),
     ]
 
-    @Test(arguments: [ShopPart.user, .auth, .cart, .inventory, .payment])
-    func `random bad requests never get a 5xx`(part: ShopPart) async throws {
-        try await ServiceBench.run([.user, .auth, .cart, .inventory, .payment]) { bench in
-            let token = try await bench.newUser("mallory@example.org").tokens.accessToken
+    @Test func `random bad requests never get a 5xx`() async throws {
+        try await ServiceBench.run { bench in
+            let token = try await bench.newUser("mallory@example.org").accessToken
+            // The attacks on the logout have their own session, or the later ones would all get 401.
+            let leaving = try await bench.newUser("mallory@example.org").accessToken
             var random = SeededRandom(seed: Search.seed(20_261_121))
-            let attacks = (0..<Self.requestsPerService).map { _ in
-                Self.attack(on: part, token: token, using: &random)
+            let attacks = (0..<Self.requestCount).map { index in
+                let target = Self.targets[index % Self.targets.count]
+                return Self.attack(on: target, token: target.1 == "/auth/logout" ? leaving : token, using: &random)
             }
             let statuses = try await withThrowingTaskGroup(of: [Int].self) { group in
                 for lane in 0..<8 {
@@ -67,7 +51,8 @@ import Testing
                         var statuses: [Int] = []
                         for attack in attacks[lane...].enumerated().filter({ $0.offset % 8 == 0 }).map(\.element) {
                             let response = try await bench.call(
-                                attack.method, part, attack.path, headers: attack.headers, body: attack.body)
+                                attack.method, attack.path, at: attack.instance, headers: attack.headers,
+                                body: attack.body)
                             statuses.append(response.status)
                             if response.status >= 500 {
                                 Issue.record(
@@ -81,18 +66,21 @@ import Testing
                 }
                 return try await group.reduce(into: []) { $0 += $1 }
             }
-            #expect(statuses.count == Self.requestsPerService)
+            #expect(statuses.count == Self.requestCount)
             #expect(statuses.contains { (400..<500).contains($0) })
-            // The service still works. It needs a new session, because the attacks on the logout have ended the first.
-            let after = try await bench.newUser("afterwards@example.org").tokens.accessToken
-            #expect(try await bench.call("GET", part, "/readyz").status == 200)
-            #expect(try await bench.call("GET", .cart, "/cart", token: after).status == 200)
+            #expect(try await bench.call("GET", "/readyz").status == 200)
+            #expect(try await bench.call("GET", "/cart", token: token).status == 200)
         }
     }
 
-    static func attack(on part: ShopPart, token: String, using random: inout SeededRandom) -> Attack {
-        let (method, path, body) = targets[part]!.randomElement(using: &random)!
+    static func attack(on target: (String, String, JSONValue?), token: String, using random: inout SeededRandom)
+        -> Attack
+    {
+        let (method, path, body) = target
         var attack = Attack(method: method, path: path)
+        if path.hasPrefix("/internal/") {
+            attack.instance = path.contains("charges") ? "payment-1-p1" : "inventory-1-p1"
+        }
         if Int.random(in: 0..<10, using: &random) == 0 {
             attack.method = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS", "BREW"]
                 .randomElement(using: &random)!
@@ -103,8 +91,8 @@ import Testing
             attack.headers.append(("authorization", "Bearer \(bearer)"))
         }
         if Int.random(in: 0..<5, using: &random) > 0 {
-            let fence = ["0", "1", "7", "-1", "", "9223372036854775807", "99999999999999999999", "1e3", "٣"]
-            attack.headers.append((ClaimToken.headerName, fence.randomElement(using: &random)!))
+            let keys = ["0", "1", "7", "-1", "", "9223372036854775807", "99999999999999999999", "1e3", "٣"]
+            attack.headers.append(("idempotency-key", keys.randomElement(using: &random)!))
         }
         if Int.random(in: 0..<8, using: &random) > 0 {
             let types = [

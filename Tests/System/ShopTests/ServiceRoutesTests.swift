@@ -1,244 +1,143 @@
 import ApusApp
-import ApusCoordination
-import ApusKV
-import ApusPrimitives
-import ApusRPC
 import ApusSecurity
+import ApusTesting
+import HTTPTypes
 import TestSupport
 import Testing
 
 @testable import shop
 
-/// Each service over HTTP, through the hosts that the `shop` command starts.
 @Suite struct ServiceRoutesTests {
-    @Test func `user: sign up, and see oneself only`() async throws {
-        try await ServiceBench.run([.user, .auth]) { bench in
-            let created = try await bench.call(
-                "POST", .user, "/users",
-                json: ["name": "Ada", "email": "ada@example.org", "password": "correct horse"])
-            #expect(created.status == 201)
-            let user = try created.decode(as: UserAPI.UserResponse.self)
-            #expect(created.headers["location"] == "/users/\(user.id)")
-            #expect(created.json["password"] == nil)
-            let taken = try await bench.call(
-                "POST", .user, "/users",
-                json: ["name": "Eve", "email": " ADA@example.org", "password": "correct horse"])
+    @Test func `a user signs up, and sees no other account`() async throws {
+        try await Shop.test { app in
+            let otherID = try await app.createAccount("bob")
+            let created = try await app.request(
+                .post, "/users", body: #"{"name": "Ada", "email": "ada@example.org", "password": "correct horse"}"#)
+            #expect(created.status == 201 && !created.text.contains("password"))
+            let user: UserAPI.UserResponse = try created.decode()
+            #expect(created.headers[.location] == "/users/\(user.id)")
+            let taken = try await app.request(
+                .post, "/users", body: #"{"name": "Eve", "email": " ADA@example.org", "password": "correct horse"}"#)
             #expect(taken.status == 409)
-            #expect(taken.headers["content-type"]?.hasPrefix("application/problem+json") == true)
+            #expect(taken.headers[.contentType]?.hasPrefix("application/problem+json") == true)
 
-            let (otherID, tokens) = try await bench.newUser("bob@example.org")
-            let other = try await bench.call("GET", .user, "/users/\(otherID)", token: tokens.accessToken)
-            #expect(other.status == 200)
-            #expect(other.json["email"] == "bob@example.org")
-            #expect(try await bench.call("GET", .user, "/users/\(user.id)", token: tokens.accessToken).status == 403)
-            #expect(try await bench.call("GET", .user, "/users/nobody", token: tokens.accessToken).status == 403)
-            let anonymous = try await bench.call("GET", .user, "/users/\(user.id)")
+            let bob = try await app.beginSession("bob").bearer
+            let own = try await app.request(.get, "/users/\(otherID)", headers: bob)
+            #expect(try own.decode(UserAPI.UserResponse.self).email == "bob@example.org")
+            #expect(own.headers[.cacheControl] == "no-store")
+            #expect(try await app.request(.get, "/users/\(user.id)", headers: bob).status == 403)
+            #expect(try await app.request(.get, "/users/nobody", headers: bob).status == 403)
+            let change = #"{"current_password": "correct horse", "new_password": "another horse"}"#
+            #expect(
+                try await app.request(.post, "/users/\(user.id)/password", headers: bob, body: change).status == 403)
+            let anonymous = try await app.request(.get, "/users/\(user.id)")
             #expect(anonymous.status == 401)
-            #expect(anonymous.headers["www-authenticate"]?.hasPrefix("Bearer") == true)
+            #expect(anonymous.headers[.wwwAuthenticate]?.hasPrefix("Bearer") == true)
         }
     }
 
-    @Test func `user: each bad body gets its status and names the error`() async throws {
-        try await ServiceBench.run([.user]) { bench in
-            func post(_ text: String, type: String = "application/json") async throws -> ServiceBench.Response {
-                try await bench.call(
-                    "POST", .user, "/users", headers: [("content-type", type)], body: Array(text.utf8))
+    @Test func `a login tells no stranger who has an account, and a logout applies everywhere immediately`()
+        async throws
+    {
+        try await Shop.test { app in
+            let id = try await app.createAccount()
+            func logIn(_ name: String, _ password: String) async throws -> TestResponse {
+                try await app.request(
+                    .post, "/auth/login", body: #"{"email": "\#(name)@example.org", "password": "\#(password)"}"#)
             }
-            #expect(try await post("{").status == 400)
-            #expect(try await post("").status == 400)
-            #expect(try await post(#"{"name":"a","name":"b"}"#).status == 400)
-            #expect(try await post("name=ada", type: "application/x-www-form-urlencoded").status == 415)
-            let missing = try await post(#"{"name":"Ada","email":"a@b.de"}"#)
-            #expect(missing.status == 422)
-            #expect(missing.json["field"] == "password")
-            let unknown = try await post(#"{"name":"Ada","email":"a@b.de","password":"12345678","admin":true}"#)
-            #expect(unknown.status == 422)
-            #expect(unknown.json["field"] == "admin")
-            let wrongType = try await post(#"{"name":7,"email":"a@b.de","password":"12345678"}"#)
-            #expect(wrongType.json["field"] == "name")
-            let long = try await post("\"" + String(repeating: "x", count: 1_100_000) + "\"")
-            #expect(long.status == 413)
-            #expect(try await bench.call("DELETE", .user, "/users").status == 405)
-            #expect(try await bench.call("GET", .user, "/nowhere").status == 404)
-        }
-    }
-
-    @Test func `auth: login, refresh, and a logout that applies to every service immediately`() async throws {
-        try await ServiceBench.run([.user, .auth, .cart, .inventory]) { bench in
-            let (id, tokens) = try await bench.newUser()
-            let wrong = try await bench.call(
-                "POST", .auth, "/auth/login", json: ["email": "ada@example.org", "password": "wrong horse"])
-            let unknown = try await bench.call(
-                "POST", .auth, "/auth/login", json: ["email": "eve@example.org", "password": "wrong horse"])
-            #expect(wrong.status == 401)
-            #expect(wrong.json["detail"] == unknown.json["detail"])
-            #expect(wrong.json["type"] == unknown.json["type"])
-
-            let refreshed: SessionTokens = try await bench.call(
-                "POST", .auth, "/auth/refresh", json: ["refresh_token": .string(tokens.refreshToken)]
-            ).decode()
-            let keys = try await bench.call("GET", .auth, "/.well-known/jwks.json")
-            #expect(try keys.decode(as: JSONWebKeySet.self).keys.count == 1)
-
-            for token in [tokens.accessToken, refreshed.accessToken] {
-                #expect(try await bench.call("GET", .cart, "/cart", token: token).status == 200)
+            func refresh(_ tokens: SessionTokens) async throws -> TestResponse {
+                try await app.request(.post, "/auth/refresh", body: #"{"refresh_token": "\#(tokens.refreshToken)"}"#)
             }
-            let out = try await bench.call("POST", .auth, "/auth/logout", token: refreshed.accessToken)
-            #expect(out.status == 204)
-            for token in [tokens.accessToken, refreshed.accessToken] {
-                for (part, path) in [(ShopPart.cart, "/cart"), (.user, "/users/\(id)")] {
-                    let rejected = try await bench.call("GET", part, path, token: token)
+            let wrong: Problem = try await logIn("ada", "wrong horse").decode()
+            let unknown: Problem = try await logIn("eve", "wrong horse").decode()
+            #expect(wrong.status == 401 && wrong.detail == unknown.detail && wrong.slug == unknown.slug)
+
+            let login = try await logIn("ada", "correct horse")
+            #expect(login.headers[.cacheControl] == "no-store")
+            let first: SessionTokens = try login.decode()
+            let second: SessionTokens = try await refresh(first).decode()
+            #expect(try await app.request(.get, "/.well-known/jwks.json").decode(JSONWebKeySet.self).keys.count == 1)
+            for tokens in [first, second] {
+                #expect(try await app.request(.get, "/cart", headers: tokens.bearer).status == 200)
+            }
+            #expect(try await app.request(.post, "/auth/logout", headers: second.bearer).status == 204)
+            for tokens in [first, second] {
+                for path in ["/cart", "/users/\(id)"] {
+                    let rejected = try await app.request(.get, path, headers: tokens.bearer)
                     #expect(rejected.status == 401)
-                    #expect(rejected.headers["www-authenticate"]?.contains("invalid_token") == true)
+                    #expect(rejected.headers[.wwwAuthenticate]?.contains("invalid_token") == true)
                 }
             }
-            let again = try await bench.call(
-                "POST", .auth, "/auth/refresh", json: ["refresh_token": .string(refreshed.refreshToken)])
-            #expect(again.status == 401)
+            #expect(try await refresh(second).status == 401)
+
+            try await app.set(AuthTunable.accessTokenSeconds, to: 10)
+            let short = try await app.beginSession()
+            #expect(short.expiresIn == 10)
+            try await app.advance(by: .seconds(11))
+            #expect(try await app.request(.get, "/cart", headers: short.bearer).status == 401)
         }
     }
 
-    @Test func `auth: the config center changes the life of tokens while it runs`() async throws {
-        try await ServiceBench.run([.user, .auth]) { bench in
-            _ = try await bench.newUser()
-            try await bench.store.put("apus/config/auth/access_token_seconds", "60")
-            let login: JSONValue = ["email": "ada@example.org", "password": .string(ServiceBench.password)]
-            try await eventually {
-                let tokens = try await bench.call("POST", .auth, "/auth/login", json: login)
-                return tokens.json["expires_in"] == 60
-            }
-            let token = try await bench.call("POST", .auth, "/auth/login", json: login)
-            bench.clock.advance(seconds: 61)
-            let expired = try await bench.call(
-                "GET", .user, "/users/x", token: try token.decode(as: SessionTokens.self).accessToken)
-            #expect(expired.status == 401)
+    @Test(arguments: ["0", "1"])
+    func `the public port is the same with and without a gateway`(gateway: String) async throws {
+        let variables = ["APUS_GATEWAY": gateway, "APUS_CORS_ORIGINS": "https://*.app.example"]
+        try await ServiceBench.run(variables: variables) { bench in
+            try await expectErrorsOfBodies(bench)
+            try await expectPagesForBrowsers(bench)
+            try await expectOtherSites(bench)
         }
     }
 
-    @Test func `cart: add, read, remove, with the inventory's prices`() async throws {
-        try await ServiceBench.run([.user, .auth, .cart, .inventory]) { bench in
-            let (id, tokens) = try await bench.newUser()
-            let token = tokens.accessToken
-            let products = try await bench.call("GET", .inventory, "/products").decode(
-                as: InventoryAPI.ProductList.self
-            ).products
-            #expect(products.count == Catalogue.entries.count)
-            let mug = try #require(products.first { $0.id == "enamel-mug" })
-            #expect(try await bench.call("GET", .inventory, "/products/enamel-mug").decode(as: Product.self) == mug)
-            #expect(try await bench.call("GET", .inventory, "/products/none").status == 404)
-
-            let added = try await bench.call(
-                "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 3])
-            #expect(added.status == 200)
-            let cart = try await bench.call("GET", .cart, "/cart", token: token).decode(
-                as: CartAPI.CartResponse.self)
-            #expect(cart.total.minorUnits == mug.price.minorUnits * 3)
-            #expect(cart.version == 1)
-            for (body, field) in [
-                (["product_id": "none", "quantity": 1], "product_id"),
-                (["product_id": "enamel-mug", "quantity": -1], "quantity"),
-                (["product_id": "enamel-mug", "quantity": 9_223_372_036_854_775_807], "quantity"),
-            ] as [(JSONValue, JSONValue)] {
-                let rejected = try await bench.call("POST", .cart, "/cart", token: token, json: body)
-                #expect(rejected.status == 422)
-                #expect(rejected.json["field"] == field)
-            }
-            let taken = try await bench.call(
-                "POST", .cart, "/internal/carts/\(id)/checkout", json: ["order_id": "o1", "version": 1])
-            #expect(taken.status == 200)
-            _ = try await bench.call("POST", .cart, "/internal/carts/\(id)/restore", json: ["order_id": "o1"])
-            let restored = try await bench.call("GET", .cart, "/internal/carts/\(id)")
-            #expect(try restored.decode(as: CartAPI.CartResponse.self).lines == cart.lines)
-            #expect(try await bench.call("DELETE", .cart, "/cart/enamel-mug", token: token).status == 204)
-            #expect(try await bench.call("DELETE", .cart, "/cart/enamel-mug", token: token).status == 404)
+    private func expectErrorsOfBodies(_ bench: ServiceBench) async throws {
+        func post(_ text: String, type: String = "application/json") async throws -> ServiceBench.Response {
+            try await bench.call("POST", "/users", headers: [("content-type", type)], body: Array(text.utf8))
         }
+        #expect(try await post("{").status == 400)
+        #expect(try await post(#"{"name":"a","name":"b"}"#).status == 400)
+        #expect(try await post("<user/>", type: "application/xml").status == 415)
+        for (text, field) in [
+            ("", "name"), (#"{"name":"Ada","email":"a@b.de"}"#, "password"),
+            (#"{"name":"Ada","email":"a@b.de","password":"12345678","admin":true}"#, "admin"),
+            (#"{"name":7,"email":"a@b.de","password":"12345678"}"#, "name"),
+        ] {
+            let rejected = try await post(text)
+            #expect(rejected.status == 422 && rejected.json["field"] == .string(field), "\(text)")
+        }
+        #expect(try await post("\"" + String(repeating: "x", count: 1_100_000) + "\"").status == 413)
     }
 
-    @Test func `cart: a missing inventory is reported`() async throws {
-        try await ServiceBench.run([.user, .auth, .cart]) { bench in
-            let token = try await bench.newUser().tokens.accessToken
-            let rejected = try await bench.call(
-                "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 3])
-            #expect(rejected.status == 503)
-            #expect(rejected.headers["retry-after"] != nil)
+    private func expectPagesForBrowsers(_ bench: ServiceBench) async throws {
+        for (method, path, status) in [
+            ("GET", "/contact", 404), ("POST", "/contact", 404), ("GET", "/sale/old", 404), ("GET", "/admin", 404),
+            ("GET", "/products/none", 404), ("GET", "/cart", 401), ("GET", "/auth/login", 405), ("POST", "/", 405),
+            ("DELETE", "/users", 405), ("GET", Dashboard.path, 404),
+        ] {
+            let page = try await bench.call(method, path, headers: [("accept", "text/html,*/*;q=0.8")])
+            #expect(page.status == status && page.text.contains("Back to the shop"), "\(path)")
+            let problem = try await bench.call(method, path, headers: [("accept", "*/*")])
+            #expect(problem.json["status"] == .integer(Int64(status)), "\(path)")
         }
+        #expect(try await bench.call("GET", "/openapi.json").text.contains("/orders/{id}"))
     }
 
-    @Test func `inventory: reserve, commit and release over HTTP`() async throws {
-        try await ServiceBench.run([.inventory]) { bench in
-            func reserve(_ order: String, _ quantity: Int64, fencing: Int64? = 1) async throws -> ServiceBench.Response
-            {
-                try await bench.call(
-                    "POST", .inventory, "/internal/reservations", fencing: fencing,
-                    json: [
-                        "order_id": .string(order),
-                        "lines": [["product_id": "first-light-print", "quantity": .integer(quantity)]],
-                    ])
-            }
-            let unfenced = try await reserve("o1", 1, fencing: nil)
-            #expect(unfenced.status == 400)
-            #expect(unfenced.json["field"] == "apus-fencing-token")
-            let held = try await reserve("o1", 6)
-            #expect(held.status == 200)
-            #expect(held.json["status"] == "held")
-            let short = try await reserve("o2", 6)
-            #expect(short.status == 409)
-            #expect(short.slug == "out-of-stock")
-            #expect(short.json["product_id"] == "first-light-print")
-            let path = "/internal/reservations/o1/commit"
-            let committed = try await bench.call("POST", .inventory, path, fencing: 2, json: [:])
-            #expect(committed.json["status"] == "committed")
-            #expect(try await bench.call("POST", .inventory, path, fencing: 1, json: [:]).slug == "stale-fencing-token")
-            let released = try await bench.call(
-                "POST", .inventory, "/internal/reservations/o1/release", fencing: 2, json: [:])
-            #expect(released.json["status"] == "released")
-            #expect(try await reserve("o2", 10).status == 200)
-        }
-    }
+    private func expectOtherSites(_ bench: ServiceBench) async throws {
+        let token = try await bench.newUser().accessToken
+        let allowed = try await bench.call("GET", "/cart", token: token, headers: [("origin", "https://a.app.example")])
+        #expect(allowed.headers["access-control-allow-origin"] == "https://a.app.example")
+        #expect(allowed.headers["access-control-expose-headers"]?.contains("ETag") == true)
+        #expect(allowed.headers["access-control-allow-credentials"] == nil)
+        let named = try await bench.call("GET", "/products", headers: [("host", "shop.example")])
+        #expect(named.status == 200)
 
-    @Test func `inventory: a lease that nobody renews ends by itself`() async throws {
-        try await ServiceBench.run([.inventory]) { bench in
-            try await bench.store.put("apus/config/inventory/sweep_milliseconds", "10")
-            _ = try await bench.call(
-                "POST", .inventory, "/internal/reservations", fencing: 1,
-                json: ["order_id": "o1", "lines": [["product_id": "first-light-print", "quantity": 10]]])
-            bench.clock.advance(seconds: 61)
-            try await eventually {
-                try await bench.call("GET", .inventory, "/products/first-light-print").json["available"] == 10
-            }
-        }
-    }
-
-    @Test func `payment: cards become tokens, charges happen once`() async throws {
-        try await ServiceBench.run([.payment]) { bench in
-            func charge(_ order: String, card: TestCard, times: Int = 1) async throws -> ServiceBench.Response {
-                let kept = try await bench.call(
-                    "POST", .payment, "/internal/cards", json: ["card_number": .string(card.rawValue)])
-                #expect(kept.status == 201)
-                #expect(kept.json["last_four"] == .string(String(card.rawValue.suffix(4))))
-                var response = kept
-                for _ in 0..<times {
-                    response = try await bench.call(
-                        "POST", .payment, "/internal/charges", fencing: 1,
-                        json: [
-                            "order_id": .string(order), "amount": 100, "currency": "EUR",
-                            "card_token": kept.json["card_token"]!,
-                        ])
-                }
-                return response
-            }
-            #expect(try await charge("o1", card: .approves, times: 2).json["status"] == "approved")
-            let declined = try await charge("o2", card: .declines)
-            #expect(declined.status == 402)
-            #expect(declined.slug == "card-declined")
-            #expect(try await charge("o3", card: .failsAfterCharging).status == 502)
-            #expect(try await charge("o4", card: .failsAfterCharging, times: 2).status == 200)
-            let refund = try await bench.call("POST", .payment, "/internal/charges/o1/refund", fencing: 1, json: [:])
-            #expect(refund.json["status"] == "refunded")
-            let invalid = try await bench.call(
-                "POST", .payment, "/internal/cards", json: ["card_number": "4242424242424241"])
-            #expect(invalid.status == 422)
-            #expect(invalid.json["field"] == "card_number")
+        // The port lets any origin post, so the storefront has to reject a foreign one by itself.
+        let page = try await bench.call("GET", LoginPages.path)
+        let cookie = String(try #require(page.headers["set-cookie"]).prefix { $0 != ";" })
+        let csrf = try #require(page.text.firstMatch(of: /name='csrf' value='(.*?)'/)).1
+        let form = Array("csrf=\(ServiceRequest.pathSegment(String(csrf)))&email=ada@example.org&password=wrong".utf8)
+        for (origin, text) in [("http://127.0.0.1:1", "This form has expired"), (bench.url, "the password is wrong")] {
+            let response = try await bench.call(
+                "POST", LoginPages.path, headers: [("origin", origin), ("cookie", cookie)], body: form)
+            #expect(response.status == 403 && response.text.contains(text), "\(origin)")
         }
     }
 }

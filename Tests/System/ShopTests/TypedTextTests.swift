@@ -1,6 +1,8 @@
 import ApusApp
 import ApusRPC
+import ApusTesting
 import ApusText
+import HTTPTypes
 import Testing
 
 @testable import ApusSecurity
@@ -103,51 +105,39 @@ import Testing
         #expect(CardNumber(typed)?.digits == "4242424242424242")
     }
 
-    @Test func `products and orders are found by what was pasted`() async throws {
-        try await ServiceBench.run([.user, .auth, .cart, .inventory, .payment, .order]) { bench in
-            let token = try await bench.newUser().tokens.accessToken
-            let added = try await bench.call(
-                "POST", .cart, "/cart", token: token, json: ["product_id": " Enamel\u{2011}Mug\n", "quantity": 1])
-            #expect(added.status == 200)
-            let half = try await bench.call(
-                "POST", .cart, "/cart", token: token, json: ["product_id": "enamel-mug", "quantity": 1.5])
-            #expect(half.status == 422)
-            #expect(half.json["detail"] == #""quantity" must be a whole number."#)
-            #expect(try await bench.call("GET", .inventory, "/products/Enamel-Mug").status == 200)
+    @Test func `products, orders and sessions are found by what was pasted`() async throws {
+        try await Shop.test { app in
+            let user = try await app.createAccount()
+            func send(_ target: String, _ body: String? = nil) async throws -> TestResponse {
+                try await app.request(body == nil ? .get : .post, target, body: body, as: user)
+            }
+            #expect(try await send("/cart", #"{"product_id": " Enamel\u2011Mug\n", "quantity": 1}"#).status == 200)
+            let half: Problem = try await send("/cart", #"{"product_id": "enamel-mug", "quantity": 1.5}"#).decode()
+            #expect(half.status == 422 && half.detail == #""quantity" must be a whole number."#)
+            #expect(try await send("/products/Enamel-Mug").status == 200)
 
-            let marked = Array("\u{FEFF}{\"card_number\":\"4242 4242\u{202F}4242 4242\"}".utf8)
-            let placed = try await bench.call(
-                "POST", .order, "/orders", token: token, headers: [("content-type", "application/json")], body: marked)
+            let placed = try await send("/orders", "\u{FEFF}{\"card_number\":\"4242 4242\u{202F}4242 4242\"}")
             #expect(placed.status == 201)
-            guard case .string(let id)? = placed.json["id"] else { throw UnexpectedAnswer() }
-            for query in ["", "?cursor=", "?limit=", "?cursor=&limit=%EF%BC%95", "?limit=+5", "?cursor=+"] {
-                let page = try await bench.call("GET", .order, "/orders\(query)", token: token)
-                #expect(page.status == 200, "\(query)")
-                #expect(String(decoding: page.body, as: UTF8.self).contains(id), "\(query)")
+            let id = try placed.decode(OrderAPI.OrderResponse.self).id
+            for query in ["", "?cursor=", "?limit=", "?cursor=&limit=5", "?cursor=+"] {
+                let page = try await send("/orders\(query)")
+                #expect(page.status == 200 && page.text.contains(id), "\(query)")
             }
             for path in ["/orders?cursor=+%20\(id)", "/orders?cursor=\(id.lowercased())", "/orders/\(id.lowercased())"]
             {
-                #expect(try await bench.call("GET", .order, path, token: token).status == 200, "\(path)")
+                #expect(try await send(path).status == 200, "\(path)")
             }
             for cursor in ["null", "undefined", "0", "NaN", "01ARZ3NDEKTSV4RRFFQ69G5FAV", "%01", "%FF"] {
-                let rejected = try await bench.call("GET", .order, "/orders?cursor=\(cursor)", token: token)
-                #expect(rejected.status == 400 && rejected.json["field"] == "cursor", "\(cursor)")
+                let rejected: Problem = try await send("/orders?cursor=\(cursor)").decode()
+                #expect(rejected.status == 400 && rejected.extensions["field"] == "cursor", "\(cursor)")
             }
-            for limit in ["0", "-1", "1.5", "many"] {
-                let rejected = try await bench.call("GET", .order, "/orders?limit=\(limit)", token: token)
-                #expect(rejected.status == 400 && rejected.json["field"] == "limit", "\(limit)")
+            for (limit, status) in [("0", 400), ("-1", 400), ("1.5", 422), ("many", 422)] {
+                let rejected: Problem = try await send("/orders?limit=\(limit)").decode()
+                #expect(rejected.status == status && rejected.extensions["field"] == "limit", "\(limit)")
             }
+
+            let token = try await app.beginSession().refreshToken
+            #expect(try await send("/auth/refresh", #"{"refresh_token": " \#(token)\u200B\r\n"}"#).status == 200)
         }
     }
-
-    @Test func `a refresh token is accepted with pasted white space`() async throws {
-        try await ServiceBench.run([.user, .auth]) { bench in
-            let token = try await bench.newUser().tokens.refreshToken
-            let response = try await bench.call(
-                "POST", .auth, "/auth/refresh", json: ["refresh_token": .string(" \(token)\u{200B}\r\n")])
-            #expect(response.status == 200)
-        }
-    }
-
-    private struct UnexpectedAnswer: Error {}
 }

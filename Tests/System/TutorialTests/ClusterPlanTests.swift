@@ -44,7 +44,10 @@ struct ClusterPlanTests {
     @Test(
         .tags(.engines),
         arguments: Tier.cases(
-            ["APUS_RPC_PORT=9000 APUS_GATEWAY=1", "APUS_MESH_POLICY=policy.yaml APUS_MESH=1", "APUS_CORS_ORIGINS=a.example"],
+            [
+                "APUS_RPC_PORT=9000 APUS_GATEWAY=1", "APUS_MESH_POLICY=policy.yaml APUS_MESH=1",
+                "APUS_CORS_ORIGINS=a.example",
+            ],
             system: ["APUS_MESH=1 APUS_STATELESS=1", "APUS_CONSOLE_PORT=9000 APUS_STATELESS=1"]))
     func `a variable that cannot take effect is named`(assignments: String) async throws {
         let pairs = assignments.split(separator: " ").map { $0.split(separator: "=").map { String($0) } }

@@ -12,7 +12,7 @@ struct Auth: Component {
         oauthURL: { try $0.cluster.publicURL }, partitionsReadStore: false)
 
     static func build(_ app: ComponentContext) async throws {
-        let tunables = SettingValues(try app.operatorSettings(AuthTunable.all))
+        let tunables = SettingValues(app.settings(AuthTunable.all))
         let shared: (any SharedSessions)? = app.topology?.sessions(in: app)
         let sessions: SessionIssuer = app.sessions { settings in
             settings.clientID = "shop-app"
@@ -31,20 +31,23 @@ struct Auth: Component {
         let passwords = PasswordLogin(
             users: app.optionalPeer(Users.self), logins: LoginGuard(time: app.time), tunables: tunables)
 
-        app.router.post("/auth/login") { request, context -> Response in
-            let login: UserAPI.VerifyRequest = try await request.decodeStrictly(context: context)
-            return try await Response.json(sessions.begin(with: passwords.check(login.email, login.password)))
+        app.expose(AuthRPC.logIn, to: .anyone) { login in
+            let tokens: SessionTokens = try await sessions.begin(with: passwords.check(login.email, login.password))
+            return Reply(tokens, headers: ["Cache-Control": "no-store"])
         }
         OAuthRoutes(
             sessions, publicURL: try app.cluster.publicURL, scopes: ShopScope.allCases.map(\.rawValue),
             page: LoginPage()
         ) { try await passwords.check($0, $1) }.add(to: app.router)
         app.serve(AuthRPC.resume) { try await sessions.resume($0) }
+        app.serve(AuthRPC.logOut) { _ in
+            try await sessions.logout(Caller.current, refreshToken: nil)
+            return NoContent()
+        }
         app.serve(AuthRPC.endSessions) { version in
             try await sessions.endSessions(before: version)
             return NoContent()
         }
         try await shared?.serve(in: app, keys: sessions.signingKeys)
-        app.serveBehindGateway()
     }
 }

@@ -12,12 +12,4 @@ extension Problem {
             "idempotency-key-reuse", status: 422, title: "Idempotency Key Reuse",
             detail: "This Idempotency-Key was already used with \(difference). Use a new key.")
     }
-
-    /// Another coordinator has taken over the order, so the caller must stop working on it.
-    static func staleFencingToken(given: Int64, highest: Int64) -> Problem {
-        Problem(
-            "stale-fencing-token", status: 409, title: "Stale Fencing Token",
-            detail: "The fencing token \(given) is lower than \(highest), the highest one seen for this order.",
-            extensions: ["fencing_token": .integer(given), "highest_fencing_token": .integer(highest)])
-    }
 }

@@ -13,4 +13,7 @@ struct Shop: App {
     ]
     static let extensions: [any AppExtension] = [Cluster.shop, ShopVariables(), ShopProcess()]
     static let login: [LoginProvider] = [Auth.login]
+    static let errorFormat: ErrorFormat = StoreLayout.errorFormat
+    /// `--cors-origins` lists the origins. They get no credentials, because they must not read a buyer's pages.
+    static let cors: CORSSettings = CORSSettings(origins: [], exposedHeaders: ["ETag"])
 }

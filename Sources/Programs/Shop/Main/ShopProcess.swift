@@ -32,6 +32,9 @@ struct ShopProcess: AppExtension {
     func configure(_ plan: inout RunPlan) {
         // The events of an order come from one partition, so they stay in order while that has one owner.
         plan.runtime.prefersLocalEventLog = true
+        // Every change needs a token, a password or a form's own token, and OAuth clients may post to the login form.
+        plan.port.allowedHosts = ["*"]
+        plan.port.allowedOrigins = ["*"]
     }
 
     func attach(to process: inout ProcessContext) async throws {

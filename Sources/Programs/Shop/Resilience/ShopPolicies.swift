@@ -5,8 +5,8 @@ extension ResiliencePolicy.Configuration {
     static let display = Self(deadline: .seconds(2))
     /// The policy for calls to a component that no order waits for.
     static let calls: Self = calls(atMost: 128)
-    /// The policy for calls on the path of an order: from two waiting rooms, and from up to 1,000 running orders.
-    static let callsOfOrders: Self = calls(atMost: 4 * WaitingRoom.maxRunning)
+    /// The policy for calls on the path of an order: from the admitted requests, and from up to 1,000 running orders.
+    static let callsOfOrders: Self = calls(atMost: 4_096)
 
     /// Adds a bulkhead, and a breaker for the component as a whole, to a client's deadline and retries.
     private static func calls(atMost limit: Int) -> Self {
@@ -14,15 +14,5 @@ extension ResiliencePolicy.Configuration {
         policy.bulkhead = Bulkhead.Configuration(maxConcurrent: limit, maxWaiting: limit, maxWait: .milliseconds(500))
         policy.breaker = CircuitBreaker.Configuration(window: .time(.seconds(10), buckets: 10), openFor: .seconds(2))
         return policy
-    }
-}
-
-extension HostSettings {
-    /// Sets the limits of a component on the path of an order, whose requests wait in a `WaitingRoom` or for a batch.
-    mutating func admitOrders() {
-        // The time that requests wait in a queue would lower an adaptive limit.
-        minConcurrentRequests = WaitingRoom.maxRequests
-        maxConcurrentRequests = WaitingRoom.maxRequests
-        maxConnections = WaitingRoom.maxRequests
     }
 }

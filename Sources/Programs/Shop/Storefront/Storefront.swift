@@ -1,12 +1,11 @@
 import ApusApp
 import ApusCluster
 
-/// The pages for buyers and merchants. They are a client of the public JSON API, and store nothing themselves.
+/// The pages for buyers and merchants. They call the methods of the JSON API, and store nothing themselves.
 enum Storefront {
-    static func add(to app: ComponentContext, overview: OrderOverview) throws {
+    static func add(to app: ComponentContext) throws {
         let cluster: ClusterContext = try app.cluster
-        let routes = StoreRoutes(
-            router: app.router, client: app.client, auth: app.optionalPeer(Auth.self), publicURL: cluster.publicURL)
+        let routes = StoreRoutes(app: app, peers: StorePeers(in: app), publicURL: cluster.publicURL)
         let traces = TraceLinks(consolePort: cluster.consolePort)
         ProductPages.add(to: routes)
         CartPages.add(to: routes)
@@ -16,8 +15,8 @@ enum Storefront {
         AccountPages.add(to: routes)
         MerchantProductList.add(to: routes)
         MerchantProductPages.add(to: routes)
-        MerchantOrderList(users: app.optionalPeer(Users.self), overview: overview).add(to: routes)
-        MerchantOrderPage(orders: overview.orders).add(to: routes)
+        MerchantOrderList(admin: OrderAdmin(in: app)).add(to: routes)
+        MerchantOrderPage.add(to: routes)
         routes.get("/store", for: .anyone) { _ in .redirect("/") }
         for path in ["/store/**", "/merchant/**"] {
             routes.get(path, for: .anyone) { _ in throw Problem.noPage }

@@ -86,13 +86,13 @@ struct AccountJobs: Sendable {
             // Sessions end first, because they could still add data.
             if !erasure.isRepetition { try await endSessions(of: id) }
             do {
-                _ = try await orders.call(OrderRPC.forget, id, at: .key(id))
+                _ = try await orders.call(OrderRPC.forget, Buyer(userID: id))
             } catch let problem as Problem where problem.status == 409 {
                 // An order is still open. Without a delay, this status would end the job.
                 throw problem.retrying(after: .seconds(1))
             }
             // No order can put its lines back into the cart any more.
-            _ = try await carts.call(CartRPC.forget, id, at: .key(id))
+            _ = try await carts.call(CartRPC.forget, Buyer(userID: id))
             _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: erasure.addressDigest))
             guard !erasure.isRepetition else { return }
             // The successor replaces this job, so the hash of the address does not stay in its record.

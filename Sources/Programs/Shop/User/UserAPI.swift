@@ -8,6 +8,10 @@ enum UserAPI {
         let password: String
     }
 
+    struct Lookup: Codable, Sendable {
+        let id: String
+    }
+
     struct UserResponse: Codable, Hashable, Sendable {
         let id: String
         let name: String
@@ -34,10 +38,12 @@ enum UserAPI {
     }
 
     struct ChangePasswordRequest: Codable, Sendable {
+        let id: String
         let currentPassword: String
         let newPassword: String
 
         enum CodingKeys: String, CodingKey {
+            case id
             case currentPassword = "current_password"
             case newPassword = "new_password"
         }

@@ -83,7 +83,7 @@ struct AccountChangeTests {
             try await app.crash(Users.self)
             app.fake([fakes[0]])
             try await app.advance(by: .seconds(120))
-            #expect(app.calls(to: CartRPC.forget) == [id, id])
+            #expect(app.calls(to: CartRPC.forget).map(\.userID) == [id, id])
             let digest = ShopMail.digest(of: "ada@example.org")
             #expect(app.calls(to: MailRPC.forget).map(\.addressDigest) == [digest, nil])
             let inputs = try await app.database(of: Users.self).query(

@@ -43,6 +43,13 @@ extension TestApp {
         return try await request(.post, "/users", body: body).decode(UserAPI.UserResponse.self).id
     }
 
+    /// Is like `createAccount`, for an account with the merchant's role.
+    func createMerchantAccount(_ name: String = "ada") async throws -> String {
+        let id = try await createAccount(name)
+        _ = try await UserStore(database: database(of: Users.self)).update(id) { $0.setMerchant(true, now: 1) }
+        return id
+    }
+
     func beginSession(_ name: String = "ada", password: String = "correct horse") async throws -> SessionTokens {
         let body = #"{"email": "\#(name)@example.org", "password": "\#(password)"}"#
         return try await request(.post, "/auth/login", body: body).decode()

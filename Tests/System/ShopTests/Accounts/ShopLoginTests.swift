@@ -61,10 +61,7 @@ struct ShopLoginTests {
     @Test func `a client has only its scopes, and only merchants and their programs manage the shop`() async throws {
         try await Shop.test { app in
             let buyer = try await app.createAccount("buyer")
-            let owner = try await app.createAccount("owner")
-            _ = try await UserStore(database: app.database(of: Users.self)).update(owner) {
-                $0.setMerchant(true, now: 1)
-            }
+            let owner = try await app.createMerchantAccount("owner")
             let store = try AuthStore(database: app.database(of: Auth.self))
             func grant(_ scopes: [String]?, for subject: String) async throws -> HTTPFields {
                 let token = AccessToken(
@@ -98,6 +95,13 @@ struct ShopLoginTests {
             #expect(try await app.request(.delete, "/users/\(buyer)", body: body, as: owner).status == 403)
             let narrow = try await app.request(.get, "/cart", headers: grant(["orders"], for: buyer))
             #expect(try narrow.decode(Problem.self).slug == "insufficient-scope")
+
+            // The pages call their peers, which check no scopes.
+            let token = try #require(try await grant(["profile"], for: owner)[.authorization]).trimmingPrefix("Bearer ")
+            for path in [CartPages.path, MerchantProductList.path] {
+                let page = try await app.request(.get, path, headers: [.cookie: "shop-session=none:\(token)"])
+                #expect(page.headers[.location]?.hasPrefix(LoginPages.path) == true)
+            }
         }
     }
 }

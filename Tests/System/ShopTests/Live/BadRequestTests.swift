@@ -10,7 +10,7 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    /// The gateway and every service must reject thousands of bad requests without a crash, a leak or wrong data.
+    /// The public port and every service must reject thousands of bad requests without a crash, a leak or wrong data.
     @Suite(.tags(.prove)) struct BadRequestTests {
         static let requests = Search.count(2_000, of: 6_000)
         static let clients = 16
@@ -42,7 +42,7 @@ extension LiveTests {
                 orderID: order, userID: userID)
             let instances = shop.instances
             #expect(instances.count == ShopPart.allCases.count)
-            // The gateway gets as many requests as all services together.
+            // The public port gets as many requests as all services together.
             let ports = instances.map(\.port) + [Int](repeating: shop.port, count: instances.count)
             let found = Findings()
 

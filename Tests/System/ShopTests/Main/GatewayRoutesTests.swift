@@ -1,6 +1,4 @@
 import ApusApp
-import ApusCoordination
-import ApusHosting
 import ApusPrimitives
 import NIOCore
 import NIOPosix
@@ -13,7 +11,7 @@ import Testing
 struct GatewayRoutesTests {
     @Test func onlyOrdersAndCartsAreSentAgainWithTheirKey() async throws {
         let services = try await BreakingServices.start()
-        try await ShopGateway.run(before: services.instances(of:)) { port in
+        try await ShopGateway.run(before: services.ports) { port in
             for (path, times) in [
                 ("/orders", 2), ("/orders/1", 1), ("/cart", 2), ("/users", 1), ("/auth/login", 1), ("/auth/refresh", 1),
                 ("/auth/logout", 1), ("/products", 1),
@@ -29,15 +27,11 @@ struct GatewayRoutesTests {
     }
 
     @Test func `a retry after a lost response has no second effect`() async throws {
-        try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order]) { bench in
-            let tokens = try await bench.newUser().tokens
+        try await ServiceBench.run { bench in
+            let tokens = try await bench.newUser()
             let token = tokens.accessToken
-            let proxies = try await LossyProxies.open(
-                to: Dictionary(
-                    uniqueKeysWithValues: [.auth, .cart, .order].map { (part: ShopPart) in
-                        (part.rawValue, bench.addresses[part]!.port)
-                    }))
-            try await ShopGateway.run(before: proxies.instances(of:)) { port in
+            let proxies = try await LossyProxies.open(to: bench.port)
+            try await ShopGateway.run(before: proxies.ports) { port in
                 func post(_ path: String, _ body: String) async throws -> RawResponse {
                     try await RawConnection.exchange(
                         "POST \(path) HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer \(token)\r\nIdempotency-Key: k\r\n"
@@ -45,12 +39,12 @@ struct GatewayRoutesTests {
                 }
                 proxies.loseNextResponse()
                 #expect(try await post("/cart", #"{"product_id":"enamel-mug","quantity":1}"#).status == 200)
-                let cart = try await bench.call("GET", .cart, "/cart", token: token)
+                let cart = try await bench.call("GET", "/cart", token: token)
                 #expect(try cart.decode(as: CartAPI.CartResponse.self).lines.map(\.quantity) == [1])
 
                 proxies.loseNextResponse()
                 #expect(try await post("/auth/refresh", #"{"refresh_token":"\#(tokens.refreshToken)"}"#).status == 502)
-                let session = try await bench.call("GET", .cart, "/cart", token: token)
+                let session = try await bench.call("GET", "/cart", token: token)
                 #expect(session.status == 200, "a token that is used twice would have ended it")
 
                 proxies.loseNextResponse()
@@ -60,7 +54,7 @@ struct GatewayRoutesTests {
                 let repeated = try await post("/orders", card)
                 #expect(repeated.status == 200 && repeated.body == order.body)
                 #expect(repeated.header("location") == order.header("location"))
-                let orders = try await bench.call("GET", .order, "/orders", token: token)
+                let orders = try await bench.call("GET", "/orders", token: token)
                 #expect(
                     try orders.decode(as: OrderIDs.self).orders.map { "/orders/\($0.id)" } == [order.header("location")]
                 )
@@ -102,11 +96,7 @@ private struct BreakingServices: Sendable {
     /// The number of requests that arrived at least partly.
     var seen: Int { requests.withLock { $0 } }
 
-    @Sendable func instances(of service: String) -> [ServiceInstance] {
-        listeners.compactMap(\.localAddress?.port).map {
-            ServiceInstance(service: service, id: "\(service)-\($0)", host: "127.0.0.1", port: $0)
-        }
-    }
+    var ports: [Int] { listeners.compactMap(\.localAddress?.port) }
 
     func stop() async throws {
         for listener in listeners { try await listener.close() }

@@ -1,21 +1,17 @@
-import ApusCoordination
 import ApusPrimitives
 import NIOCore
 import NIOPosix
 
-/// Two TCP proxies for each of some services. A proxy can drop a response: the service has handled the request, but
+/// Two TCP proxies for a service. A proxy can drop a response: the service has handled the request, but
 /// the client's connection is closed.
 struct LossyProxies: Sendable {
-    private let listeners: [(service: String, channel: any Channel)]
+    private let listeners: [any Channel]
     private let losesNext: Locked<Bool>
 
-    /// - Parameter services: the port of each service, by its name.
-    static func open(to services: [String: Int]) async throws -> LossyProxies {
+    static func open(to port: Int) async throws -> LossyProxies {
         let losesNext = Locked(false)
-        var listeners: [(String, any Channel)] = []
-        for (service, port) in services {
-            for _ in 0..<2 { listeners.append((service, try await listen(before: port, losesNext))) }
-        }
+        var listeners: [any Channel] = []
+        for _ in 0..<2 { listeners.append(try await listen(before: port, losesNext)) }
         return LossyProxies(listeners: listeners, losesNext: losesNext)
     }
 
@@ -36,13 +32,7 @@ struct LossyProxies: Sendable {
             .bind(host: "127.0.0.1", port: 0).get()
     }
 
-    @Sendable func instances(of service: String) -> [ServiceInstance] {
-        listeners.filter { $0.service == service }.compactMap(\.channel.localAddress?.port).map {
-            ServiceInstance(
-                service: service, id: "\(service)-\($0)", host: "127.0.0.1", port: $0,
-                metadata: ["private.name": service])
-        }
-    }
+    var ports: [Int] { listeners.compactMap(\.localAddress?.port) }
 
     func loseNextResponse() { losesNext.withLock { $0 = true } }
 
@@ -50,7 +40,7 @@ struct LossyProxies: Sendable {
     var hasLost: Bool { losesNext.withLock { !$0 } }
 
     func close() async throws {
-        for listener in listeners { try await listener.channel.close() }
+        for listener in listeners { try await listener.close() }
     }
 }
 

@@ -1,27 +1,22 @@
-import ApusCoordination
-import ApusHTTP
-import ApusObservability
+import ApusGateway
+import ApusTraffic
 import Logging
 import NIOCore
-import TestSupport
 
-@testable import ApusGateway
+@testable import ApusCluster
 @testable import shop
 
-/// A gateway with the shop's own routes.
+/// A gateway with the routes of the shop.
 enum ShopGateway {
     /// - Parameters:
-    ///   - instances: those of a service, by its name.
+    ///   - ports: those of the instances, which stand for every component.
     ///   - body: gets the gateway's port.
-    static func run(
-        before instances: @escaping @Sendable (_ service: String) -> [ServiceInstance],
-        _ body: (_ port: Int) async throws -> Void
-    ) async throws {
-        var settings = GatewaySettings(port: 0)
-        settings.installationSecret = try InstallationSecret(TestSecret.value)
+    static func run(before ports: [Int], _ body: (_ port: Int) async throws -> Void) async throws {
+        let endpoints = ports.map { UpstreamCluster.Endpoint(host: "127.0.0.1", port: $0) }
+        let policy = try await GatewayPolicy(of: Shop.self) { UpstreamCluster(name: $0, source: .fixed(endpoints)) }
         let gateway = Gateway(
-            routing: Routing(GatewayRoute.shop), instances: instances, settings: settings,
-            metrics: nil, health: HealthRegistry(), logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+            policy: policy, directory: nil, settings: GatewaySettings(port: 0), metrics: nil,
+            logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
         try await withThrowingTaskGroup { group in
             group.addTask { try await gateway.run() }
             try await body(try await gateway.boundAddress.port ?? 0)

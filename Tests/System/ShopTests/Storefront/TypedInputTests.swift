@@ -1,22 +1,20 @@
 import ApusApp
-import TestSupport
+import ApusTesting
+import HTTPTypes
 import Testing
 
 @testable import shop
 
 struct TypedInputTests {
     @Test func `a search finds a name however its characters are typed`() async throws {
-        try await ServiceBench.run([.user, .auth, .inventory]) { bench in
-            let token = try await bench.newMerchant()
+        try await Shop.test { app in
+            let user = try await app.createMerchantAccount()
             let names = [
                 "a": "Scope 10x50, 1.5 kg", "b": "Tripod 12″ ½", "c": "Søren’s Łódź œuvre", "d": "Tarp 3 × 4",
                 "e": "Maß 2,5 l „Alm“",
             ]
             for (id, name) in names {
-                let product: JSONValue = ["id": .string(id), "name": .string(name), "price": 1]
-                #expect(
-                    try await bench.call("POST", .inventory, "/admin/products", token: token, json: product).status
-                        == 201)
+                _ = try await app.call(CatalogRPC.create, CatalogAPI.NewProduct(id: id, name: name, price: 1), as: user)
             }
             // The first migration has stored the binoculars and the print.
             let queries: [String: [String]] = [
@@ -27,8 +25,8 @@ struct TypedInputTests {
             ]
             for (id, texts) in queries {
                 for text in texts {
-                    let found = try await bench.call("GET", .inventory, FormFields.url("/products", ["q": text]))
-                    #expect(try found.decode(as: InventoryAPI.ProductList.self).products.map(\.id) == [id], "\(text)")
+                    let found = try await app.request(.get, FormFields.url("/products", ["q": text]))
+                    #expect(try found.decode(InventoryAPI.ProductList.self).products.map(\.id) == [id], "\(text)")
                 }
             }
         }
@@ -38,9 +36,9 @@ struct TypedInputTests {
         func long(_ count: Int, _ text: String = "a") -> String { String(repeating: text, count: count) }
         let person: [String: JSONValue] = ["name": "Bo", "email": "bo@example.org", "password": "correct horse"]
         let product: [String: JSONValue] = ["name": "Mug", "price": 1]
-        let cases: [(ShopPart, String, [String: JSONValue], [(field: String, typed: String, cause: String)])] = [
+        let cases: [(String, [String: JSONValue], [(field: String, typed: String, cause: String)])] = [
             (
-                .user, "/users", person,
+                "/users", person,
                 [
                     ("email", "bo@example", "such as .com"), ("email", " ", "not be empty"),
                     ("email", "bo.example.org", "have an @"), ("email", "bo@@example.org", "only one @"),
@@ -54,9 +52,9 @@ struct TypedInputTests {
                     ("password", "short", "at least 8"), ("password", long(129), "at most 128"),
                 ]
             ),
-            (.user, "/users/password-resets", [:], [("email", "bo@example", "such as .com")]),
+            ("/users/password-resets", [:], [("email", "bo@example", "such as .com")]),
             (
-                .inventory, "/admin/products", product,
+                "/admin/products", product,
                 [
                     ("id", ".mug", "begin with a dot"), ("id", long(256), "at most 255"),
                     ("id", "a mug", "only letters"),
@@ -65,33 +63,34 @@ struct TypedInputTests {
                 ]
             ),
             (
-                .order, "/orders", [:],
+                "/orders", [:],
                 [
                     ("card_number", "4242", "12 to 19 digits"), ("card_number", "4242 4242 4242 424O", "only digits"),
                     ("card_number", "4242 4242 4242 4243", "check digit"),
                 ]
             ),
         ]
-        try await ServiceBench.run([.user, .auth, .inventory, .cart, .payment, .order, .dashboard]) { bench in
-            let token = try await bench.newMerchant()
-            for (part, path, valid, mistakes) in cases {
+        try await Shop.test { app in
+            let user = try await app.createMerchantAccount()
+            for (path, valid, mistakes) in cases {
                 for (field, typed, cause) in mistakes {
-                    let body = JSONValue.object(valid.merging([field: .string(typed)]) { $1 })
-                    let problem: Problem = try await bench.call("POST", part, path, token: token, json: body).decode()
+                    let json = try JSONCoding.encode(JSONValue.object(valid.merging([field: .string(typed)]) { $1 }))
+                    let body = String(decoding: json, as: UTF8.self)
+                    let problem: Problem = try await app.request(.post, path, body: body, as: user).decode()
                     #expect(problem.extensions["field"] == .string(field))
                     #expect(problem.detail?.contains(cause) == true, "\(typed)")
                 }
             }
 
-            let browser = try FormClient(bench)
+            let browser = FormClient(app)
             for path in ["/store/signup", "/store/login", "/store/forgot"] {
-                let typed = ["name": "Bo", "email": "bo@example", "password": ServiceBench.password]
-                #expect(try await browser.submit(path, typed).bodyText.contains("such as .com"), "\(path)")
+                let typed = ["name": "Bo", "email": "bo@example", "password": "correct horse"]
+                #expect(try await browser.submit(path, typed).text.contains("such as .com"), "\(path)")
             }
-            try await browser.submit("/store/login", ["email": "ada@example.org", "password": ServiceBench.password])
-            #expect(try await browser.get("/merchant/orders?buyer=bo@example").bodyText.contains("such as .com"))
+            try await browser.submit("/store/login", ["email": "ada@example.org", "password": "correct horse"])
+            #expect(try await browser.get("/merchant/orders?buyer=bo@example").text.contains("such as .com"))
             let huge = try await browser.submit("/store/products/enamel-mug", ["quantity": long(20, "9")])
-            #expect(huge.bodyText.contains("too many digits"))
+            #expect(huge.text.contains("too many digits"))
         }
     }
 }

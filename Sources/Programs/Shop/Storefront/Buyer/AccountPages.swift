@@ -8,26 +8,28 @@ enum AccountPages {
 
     static func add(to routes: StoreRoutes) {
         routes.form(path, for: .buyer, page: accountPage) { request in
-            let change: UserAPI.ChangePasswordRequest = .init(
-                currentPassword: request["current_password"], newPassword: request["new_password"])
+            let password: String = request["new_password"]
             do {
-                try await request.api.send("POST", .user, request.api.userPath + "/password", change)
+                try await request.api.asUser {
+                    let change: UserAPI.ChangePasswordRequest = try .init(
+                        id: Caller.current.user, currentPassword: request["current_password"], newPassword: password)
+                    return try await $0.users.call(UserRPC.changePassword, change)
+                }
             } catch let problem as Problem where problem.status == 409 || problem.slug == "wrong-password" {
                 // After a double click, the first request has already changed it.
                 let email: String = try await request.api.user().email
-                do { try await request.api.logIn(email: email, password: change.newPassword) } catch { throw problem }
+                do { try await request.api.logIn(email: email, password: password) } catch { throw problem }
             }
             return .redirect(path, notice: "Your password has been changed.")
         }
         routes.form(deletePath, for: .buyer, page: deletePage) { request in
-            try await request.api.send(
-                "DELETE", .user, request.api.userPath, UserAPI.DeleteRequest(password: request["password"]))
+            let deletion: UserAPI.DeleteRequest = .init(password: request["password"])
+            try await request.api.asUser { try await $0.users.call(UserRPC.delete, deletion) }
             request.api.session = nil
             return .redirect("/", notice: "Your account has been deleted.")
         }
         routes.form(forgotPath, for: .anyone, page: forgotPage) { request in
-            try await request.api.send(
-                "POST", .user, "/users/password-resets", UserAPI.ResetRequest(email: request["email"]))
+            _ = try await request.api.peers.users.call(UserRPC.requestReset, .init(email: request["email"]))
             return .redirect(
                 LoginPages.url(LoginPages.path, from: request),
                 notice: "If this address has an account, we have sent it a link to reset the password.",
@@ -36,7 +38,7 @@ enum AccountPages {
         routes.form(resetPath, for: .anyone, show: showReset) { request in
             let reset: UserAPI.ConfirmResetRequest = .init(
                 token: request["token"], newPassword: request["new_password"])
-            try await request.api.send("POST", .user, "/users/password-resets/confirm", reset)
+            _ = try await request.api.peers.users.call(UserRPC.confirmReset, reset)
             request.api.session = nil
             return .redirect(
                 LoginPages.url(LoginPages.path, from: request),
@@ -85,8 +87,7 @@ enum AccountPages {
         if request["token"].isEmpty { return true }
         if let problem = request.problem { return problem.fieldErrors["token"] != nil }
         do {
-            try await request.api.send(
-                "POST", .user, "/users/password-resets/check", UserAPI.CheckResetRequest(token: request["token"]))
+            _ = try await request.api.peers.users.call(UserRPC.checkReset, .init(token: request["token"]))
             return false
         } catch {
             return (error as? Problem)?.fieldErrors["token"] != nil

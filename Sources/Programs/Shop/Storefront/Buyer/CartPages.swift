@@ -7,18 +7,18 @@ enum CartPages {
     static func add(to routes: StoreRoutes) {
         routes.form(path, for: .buyer, page: page) { request in
             let quantity: Int64 = request["remove"].isEmpty ? try request.number("quantity") : 0
-            try await request.api.send(
-                "PUT", .cart, "/cart/\(request.segment("product"))", CartAPI.SetRequest(quantity: quantity))
+            let line: CartAPI.SetRequest = .init(productID: request["product"], quantity: quantity)
+            try await request.api.asUser { try await $0.carts.call(CartRPC.set, line) }
             return .redirect(path)
         }
     }
 
     /// Adds the form's `quantity` of a product. The form's `key` makes a double click add it once.
     static func add(_ productID: String, from request: StoreRequest) async throws {
-        let line: CartAPI.AddRequest = .init(productID: productID, quantity: try request.number("quantity"))
-        let key: String? =
-            request["key"].isEmpty ? nil : Secrets.digest("\(request["key"]) \(productID) \(line.quantity)")
-        try await request.api.send("POST", .cart, "/cart", line, key: key)
+        let quantity: Int64 = try request.number("quantity")
+        let key: String? = request.optional("key").map { Secrets.digest("\($0) \(productID) \(quantity)") }
+        let line: CartAPI.AddRequest = .init(productID: productID, quantity: quantity, idempotencyKey: key)
+        try await request.api.asUser { try await $0.carts.call(CartRPC.add, line) }
     }
 
     private static func page(_ request: StoreRequest) async throws -> StorePage {

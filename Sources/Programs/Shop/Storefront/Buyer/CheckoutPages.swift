@@ -19,11 +19,11 @@ struct CheckoutPages: Sendable {
             city: request["address.city"], country: request["address.country"])
         let total: Int64 = try request.number("total")
         let body = OrderRequest(
-            cardNumber: total == 0 ? nil : request["card_number"], expectedTotal: total, address: address)
+            cardNumber: total == 0 ? nil : request["card_number"], expectedTotal: total, address: address,
+            key: request["key"], ifMatch: request["cart"])
         let order: OrderAPI.OrderResponse = try await traces.recording(request) {
-            try await request.api.send(
-                "POST", .order, "/orders", body, key: request["key"], headers: [("if-match", request["cart"])])
-        }.decode()
+            try await request.api.asUser { try await $0.orders.call(OrderRPC.place, body).requiredBody }
+        }
         return .redirect(OrderPages.path(of: order.id))
     }
 
@@ -70,9 +70,11 @@ struct CheckoutPages: Sendable {
     }
 
     private func latestOrder(_ request: StoreRequest) async throws -> OrderAPI.OrderResponse? {
-        let list: OrderAPI.ListResponse = try await request.api.get(.order, "/orders?limit=1")
+        let list: OrderAPI.ListResponse = try await request.api.asUser {
+            try await $0.orders.call(OrderRPC.list, OrderAPI.Listing(limit: 1))
+        }
         guard let id = list.orders.first?.id else { return nil }
-        return try await request.api.get(.order, "/orders/\(id)") as OrderAPI.OrderResponse
+        return try await request.api.asUser { try await $0.orders.call(OrderRPC.show, OrderAPI.Lookup(id: id)) }
     }
 
     private static func addressFields(_ request: StoreRequest, _ last: Address?) -> HTML {

@@ -23,7 +23,7 @@ enum LoginPages {
         routes.form(signUpPath, for: .anyone, page: signUpPage, submit: signUp)
         routes.form(logoutPath, for: .buyer, page: logoutPage) { request in
             // The browser discards the only copy of the tokens, even if the auth service is unavailable.
-            _ = try? await request.api.send("POST", .auth, "/auth/logout")
+            _ = try? await request.api.asUser { try await $0.auth.call(AuthRPC.logOut) }
             request.api.session = nil
             return .redirect("/", notice: "You are logged out.")
         }
@@ -62,7 +62,7 @@ enum LoginPages {
         let user: UserAPI.CreateRequest = .init(
             name: request["name"], email: request["email"], password: request["password"])
         do {
-            try await request.api.send("POST", .user, "/users", user)
+            _ = try await request.api.peers.users.call(UserRPC.create, user)
         } catch let problem as Problem where problem.slug == "email-taken" {
             // After a double click, the account is the visitor's own.
             guard let outcome = try? await logIn(request) else { throw problem }

@@ -13,8 +13,9 @@ struct OrderPages: Sendable {
     }
 
     private func list(_ request: StoreRequest) async throws -> StorePage {
-        let list: OrderAPI.ListResponse = try await request.api.get(
-            .order, FormFields.url("/orders", ["cursor": request["cursor"]]))
+        let list: OrderAPI.ListResponse = try await request.api.asUser {
+            try await $0.orders.call(OrderRPC.list, OrderAPI.Listing(cursor: request.optional("cursor")))
+        }
         guard !list.orders.isEmpty else {
             return StorePage(title: "My orders", content: .nothingYet("You have no orders yet."))
         }
@@ -32,7 +33,9 @@ struct OrderPages: Sendable {
     }
 
     private func detail(_ request: StoreRequest) async throws -> StorePage {
-        let order: OrderAPI.OrderResponse = try await request.api.get(.order, "/orders/\(request.segment("id"))")
+        let order: OrderAPI.OrderResponse = try await request.api.asUser {
+            try await $0.orders.call(OrderRPC.show, OrderAPI.Lookup(id: request["id"]))
+        }
         let retry: HTML = "<p>\(HTML.action("Back to the cart", to: CartPages.path))</p>"
         let (message, tone): (String, StoreParts.Tone) = Self.status(of: order)
         return StorePage(

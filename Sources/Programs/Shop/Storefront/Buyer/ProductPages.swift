@@ -26,9 +26,9 @@ enum ProductPages {
 
     private static func list(_ request: StoreRequest) async throws -> StorePage {
         let query: String = request["q"]
-        let list: InventoryAPI.ProductList = try await request.api.get(
-            .inventory,
-            FormFields.url("/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
+        let listing: InventoryAPI.Listing = .init(limit: pageSize, cursor: request["cursor"], search: query)
+        let list: InventoryAPI.ProductList = try await request.api.peers.inventory.call(
+            InventoryRPC.list, listing, at: .partition(1))
         let cards: [HTML] = list.products.map { product in
             let controls: HTML = """
                 \(StoreParts.hidden("quantity", "1"))<button class='quiet' aria-label='Add to cart: \(product.name)'>Add to cart</button>
@@ -57,7 +57,8 @@ enum ProductPages {
     }
 
     private static func detail(_ request: StoreRequest) async throws -> StorePage {
-        let product: Product = try await request.api.get(.inventory, "/products/\(request.segment("id"))")
+        let product: Product = try await request.api.peers.inventory.call(
+            InventoryRPC.product, request["id"], at: .partition(1))
         let stock: HTML =
             product.available > 10
             ? StoreParts.badge("In stock", .good) : StoreParts.badge("Only \(product.available) left", .warning)

@@ -13,8 +13,7 @@ struct TraceLinks: Sendable {
     }
 
     /// Makes a call in a sampled trace if the order's page will link to it, whatever the sampling rate is.
-    func recording(_ request: StoreRequest, _ call: () async throws -> ServiceResponse) async throws -> ServiceResponse
-    {
+    func recording<Value>(_ request: StoreRequest, _ call: () async throws -> Value) async throws -> Value {
         let trace: TraceContext = request.context.trace
         guard !trace.isSampled, console(for: request) != nil else { return try await call() }
         let sampled: TraceContext? = TraceContext(traceparent: "00-\(trace.traceID)-\(trace.spanID)-01")

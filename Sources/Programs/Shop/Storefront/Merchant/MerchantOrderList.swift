@@ -4,21 +4,15 @@ struct MerchantOrderList: Sendable {
     static let path: String = "/merchant/orders"
     private static let exportPath: String = "/merchant/orders.csv"
 
-    let users: Peer
-    let overview: OrderOverview
+    let admin: OrderAdmin
 
     func add(to routes: StoreRoutes) {
         routes.get(Self.path, for: .merchant) { try await Self.search($0) }
         routes.get(Self.exportPath, for: .merchant) { .response(try await export($0)) }
     }
 
-    /// Reads the batches by RPC, as the API does, because `StoreClient` would hold the API's whole file in memory.
     private func export(_ request: StoreRequest) async throws -> Response {
-        let admin = OrderAdmin(
-            users: users, search: { try await overview.callEach(OrderRPC.search, $0).responses },
-            beginRefund: { _ in throw Problem.forbidden("An export only reads.") })
-        let filter = try OrderFilter(parsing: { request.fields[$0].isEmpty ? nil : request.fields[$0] })
-        return try await OrderCSV(filter, from: admin).download
+        try await OrderCSV(OrderFilter(parsing: request.optional), from: admin).download
     }
 
     /// Lists the orders that match, or leads to the order whose number is in the field `buyer`.
@@ -27,8 +21,10 @@ struct MerchantOrderList: Sendable {
         let orderID: String? = Identifiers.orderID(in: request["buyer"])
         var list = OrderAPI.ListResponse(orders: [], nextCursor: nil)
         do {
-            list = try await request.api.get(
-                .order, FormFields.url(filtered("/admin/orders", by: request), ["cursor": request["cursor"]]))
+            let search: OrderAdminRPC.Search = .init(
+                buyer: request["buyer"], status: request["status"], from: request["from"], to: request["to"],
+                cursor: request["cursor"])
+            list = try await request.api.asUser { try await $0.orders.call(OrderAdminRPC.list, search) }
         } catch let problem as Problem where problem.fieldErrors["buyer"] != nil {
             if orderID == nil {
                 let cause: String? = problem.detail?.replacing("\"buyer\"", with: "This")
@@ -41,7 +37,7 @@ struct MerchantOrderList: Sendable {
         // The IDs of buyers and orders look alike.
         if let orderID, list.orders.isEmpty {
             do {
-                try await request.api.send("GET", .order, "/admin/orders/\(orderID)")
+                try await request.api.asUser { try await $0.orders.call(OrderAdminRPC.show, orderID) }
                 return .redirect(MerchantOrderPage.path(of: orderID))
             } catch let problem as Problem where problem.status < 500 {
                 // A 409 says where the order is.

@@ -1,28 +1,30 @@
 import ApusApp
 
-struct MerchantOrderPage: Sendable {
+enum MerchantOrderPage {
     /// After this time, the page is shown without the steps.
     private static let stepsTimeout: Duration = .seconds(2)
 
-    let orders: Peer
-
     static func path(of id: String) -> String { "\(MerchantOrderList.path)/\(id)" }
 
-    func add(to routes: StoreRoutes) {
-        routes.form(Self.path(of: ":id"), for: .merchant, page: page) { request in
-            let id: String = request.segment("id")
+    static func add(to routes: StoreRoutes) {
+        routes.form(path(of: ":id"), for: .merchant, page: page) { request in
             guard let restock = Bool(request["restock"]) else {
                 throw Problem(status: 422, detail: "Choose whether the units go on sale again.")
             }
-            let body = Refund.Body(reason: request["reason"], restock: restock)
-            try await request.api.send("POST", .order, "/admin/orders/\(id)/refund", body)
-            return .redirect(Self.path(of: id))
+            let refund: OrderAdminRPC.RefundRequest = .init(
+                id: request["id"], reason: request["reason"], restock: restock)
+            let order: OrderAPI.OrderResponse = try await request.api.asUser {
+                try await $0.orders.call(OrderAdminRPC.refund, refund).requiredBody
+            }
+            return .redirect(path(of: order.id))
         }
     }
 
-    private func page(_ request: StoreRequest) async throws -> StorePage {
-        var order: OrderAPI.OrderResponse = try await request.api.get(.order, "/admin/orders/\(request.segment("id"))")
-        order.steps = await steps(of: order)
+    private static func page(_ request: StoreRequest) async throws -> StorePage {
+        var order: OrderAPI.OrderResponse = try await request.api.asUser {
+            try await $0.orders.call(OrderAdminRPC.show, request["id"])
+        }
+        order.steps = await steps(of: order, from: request.api.peers.orders)
         let buyer: HTML? = order.buyer.map {
             let orders: String = FormFields.url(MerchantOrderList.path, ["buyer": $0.id])
             return StoreParts.card(
@@ -35,17 +37,17 @@ struct MerchantOrderPage: Sendable {
             tools: MerchantPages.tabs(MerchantOrderList.path), isLive: order.isInProgress,
             content: """
                 <div class='columns'><section class='card' id='progress' aria-live='polite' data-live>\(order.progress)\(reason)\(stock)
-                \(if: order.status == .confirmed && order.refund == nil, Self.refundForm(order, request))</section>
+                \(if: order.status == .confirmed && order.refund == nil, refundForm(order, request))</section>
                 <div class='stack'>\(order.summary)\(buyer)</div></div>
                 """)
     }
 
-    /// Fetches the saga's steps by RPC, because the API shows them only to the buyer.
-    private func steps(of order: OrderAPI.OrderResponse) async -> [OrderStep]? {
+    /// The API shows the saga's steps only to the buyer.
+    private static func steps(of order: OrderAPI.OrderResponse, from orders: Peer) async -> [OrderStep]? {
         guard let userID = order.buyer?.id else { return nil }
         let key: OrderRPC.OrderKey = .init(orderID: order.id, userID: userID)
-        return try? await Deadline.within(Self.stepsTimeout) {
-            try await orders.call(OrderRPC.steps, key, at: .key(userID))
+        return try? await Deadline.within(stepsTimeout) {
+            try await orders.call(OrderRPC.steps, key)
         }
     }
 

@@ -11,3 +11,11 @@ enum MerchantPages {
         return "<nav class='tabs' aria-label='Merchant'>\(links)</nav>"
     }
 }
+
+extension StoreRequest {
+    /// Calls one of the merchant's methods for products, which partition 1 serves.
+    @discardableResult
+    func callCatalog<Input, Output>(_ method: RPCMethod<Input, Output>, _ input: Input) async throws -> Output {
+        try await api.asUser { try await $0.inventory.call(method, input, at: .partition(1)) }
+    }
+}

@@ -12,9 +12,8 @@ enum MerchantProductList {
 
     private static func page(_ request: StoreRequest) async throws -> StorePage {
         let query: String = request["q"]
-        let list: ProductPage<CatalogProduct> = try await request.api.get(
-            .inventory,
-            FormFields.url("/admin/products", ["limit": String(pageSize), "q": query, "cursor": request["cursor"]]))
+        let list: ProductPage<CatalogProduct> = try await request.callCatalog(
+            CatalogRPC.list, InventoryAPI.Listing(limit: pageSize, cursor: request["cursor"], search: query))
         let table: HTML = StoreParts.table(
             ["Product", "Status", "Price", "Available", "Sold"], list.products, whenEmpty: "No products were found."
         ) { product in

@@ -20,16 +20,19 @@ enum MerchantProductPages {
 
     private static func create(_ request: StoreRequest) async throws -> CatalogProduct {
         let id: String = request["id"].plainCode
-        let body: CatalogAPI.ProductRequest = try .init(
+        let body: CatalogAPI.NewProduct = try .init(
             id: id.isEmpty ? nil : id, name: request["name"], description: request["description"],
             price: Money(typed: request["price"]).minorUnits, stock: request.number("stock"))
         do {
-            return try await request.api.send("POST", .inventory, "/admin/products", body).decode()
+            return try await request.callCatalog(CatalogRPC.create, body).requiredBody
         } catch let problem as Problem {
             // After a double click, the existing product is the one that the form describes.
             guard let id = problem.extensions["product_id"]?.stringValue else { throw problem }
-            let existing: CatalogProduct = try await request.api.get(.inventory, "/admin/products/\(id)")
-            let change: ProductChange = try ProductChange.validated([body.change(of: id)])[0]
+            let existing: CatalogProduct = try await request.callCatalog(CatalogRPC.show, id)
+            let typed = ProductChange(
+                id: id, name: body.name, description: body.description, price: body.price,
+                stock: body.stock.map { .set($0) })
+            let change: ProductChange = try ProductChange.validated([typed])[0]
             guard !existing.isWithdrawn, try change.applied(to: existing, index: 0) == existing else { throw problem }
             return existing
         }
@@ -37,9 +40,7 @@ enum MerchantProductPages {
 
     /// Applies the form that was submitted, and returns the notice for the next page.
     private static func change(_ request: StoreRequest) async throws -> String {
-        func patch(_ body: CatalogAPI.ProductRequest) async throws {
-            try await request.api.send("PATCH", .inventory, request.productPath, body)
-        }
+        let id: String = request["id"]
         // Only edited fields are sent, so that a stale form does not undo somebody else's change.
         func edited(_ name: String) -> String? {
             fingerprint(request[name]) == request["shown_\(name)"] ? nil : request[name]
@@ -47,13 +48,15 @@ enum MerchantProductPages {
         switch request["form"] {
         case "details":
             let price: Int64? = try edited("price").map { try Money(typed: $0).minorUnits }
-            try await patch(.init(name: edited("name"), description: edited("description"), price: price))
+            try await request.callCatalog(
+                CatalogRPC.change, .init(id: id, name: edited("name"), description: edited("description"), price: price)
+            )
             return "Your changes have been saved."
         case "withdraw":
-            try await patch(.init(withdrawn: true))
+            try await request.callCatalog(CatalogRPC.withdraw, id)
             return "The product has been withdrawn."
         case "restore":
-            try await patch(.init(withdrawn: false))
+            try await request.callCatalog(CatalogRPC.change, .init(id: id, withdrawn: false))
             return "The product is in the shop again."
         case "stock":
             try await StockForm.submit(request)
@@ -77,7 +80,7 @@ enum MerchantProductPages {
     }
 
     private static func editPage(_ request: StoreRequest) async throws -> StorePage {
-        let product: CatalogProduct = try await request.api.get(.inventory, request.productPath)
+        let product: CatalogProduct = try await request.callCatalog(CatalogRPC.show, request["id"])
         func form(_ name: String, _ fields: (StoreRequest) -> HTML) -> HTML {
             let content: HTML = fields(request["form"] == name ? request : request.withoutSubmission)
             return request.form(path(of: product.id), class: "card", "\(StoreParts.hidden("form", name))\(content)")
@@ -117,8 +120,6 @@ enum MerchantProductPages {
 }
 
 extension StoreRequest {
-    var productPath: String { "/admin/products/\(segment("id"))" }
-
     /// The same request as a GET, for the other forms of a page on which one form was rejected.
     fileprivate var withoutSubmission: StoreRequest {
         var head: HTTPRequest = http.head

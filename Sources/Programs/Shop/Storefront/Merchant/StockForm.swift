@@ -8,7 +8,7 @@ enum StockForm {
         let units: Int64 = try request.number("stock")
         let isSet: Bool = request["mode"] == "set"
         if isSet, let shown = Int64(request["shown_stock"]) {
-            let product: CatalogProduct = try await request.api.get(.inventory, request.productPath)
+            let product: CatalogProduct = try await request.callCatalog(CatalogRPC.show, request["id"])
             guard [shown, units].contains(product.available) else {
                 throw Problem(
                     staleSlug, status: 409,
@@ -18,10 +18,10 @@ enum StockForm {
                         """)
             }
         }
-        let body: CatalogAPI.StockRequest = isSet ? .init(set: units) : .init(add: units)
-        try await request.api.send(
-            "POST", .inventory, request.productPath + "/stock", body,
-            key: Secrets.digest("\(request["key"]) \(isSet) \(units)"))
+        let change: CatalogAPI.StockRequest = .init(
+            id: request["id"], set: isSet ? units : nil, add: isSet ? nil : units,
+            idempotencyKey: Secrets.digest("\(request["key"]) \(isSet) \(units)"))
+        try await request.callCatalog(CatalogRPC.changeStock, change)
     }
 
     static func fields(of product: CatalogProduct, _ request: StoreRequest) -> HTML {

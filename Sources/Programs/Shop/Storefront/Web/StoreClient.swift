@@ -1,18 +1,39 @@
 import ApusApp
 import ApusPrimitives
 
-/// Calls the public JSON API for one page request, and renews the access token of its session when that has expired.
+/// The components that the pages call.
+struct StorePeers: Sendable {
+    let users: Peer
+    let auth: Peer
+    let carts: Peer
+    let inventory: Peer
+    let orders: Peer
+
+    init(in app: ComponentContext) {
+        users = app.optionalPeer(Users.self)
+        auth = app.optionalPeer(Auth.self)
+        carts = app.optionalPeer(Carts.self)
+        inventory = app.optionalPeer(Inventory.self)
+        orders = app.optionalPeer(Orders.self)
+    }
+}
+
+/// Makes the calls of one page request in the name of its session, and renews the access token when that has expired.
 ///
-/// Calls throw the API's `Problem`, or `LoginRequiredError`.
+/// Peers do not check audiences. So it accepts only the tokens of a login, and `StoreRoutes` checks the merchant's role.
 struct StoreClient: Sendable {
     struct LoginRequiredError: Error {}
 
-    /// Shorter than the timeouts of the host and the gateway, whose responses are not pages.
-    static let timeout: Duration = .seconds(8)
+    /// For the calls that need no login.
+    let peers: StorePeers
+    private let app: ComponentContext
+    private let current: Locked<StoreSession?>
 
-    let client: ServiceClient
-    let auth: Peer
-    private let current: Locked<StoreSession?> = Locked(nil)
+    init(_ session: StoreSession?, peers: StorePeers, in app: ComponentContext) {
+        self.peers = peers
+        self.app = app
+        current = Locked(session)
+    }
 
     /// The session that the response stores in the cookie.
     var session: StoreSession? {
@@ -20,81 +41,66 @@ struct StoreClient: Sendable {
         nonmutating set { current.withLock { $0 = newValue } }
     }
 
-    var userPath: String {
-        get throws {
-            guard let session else { throw LoginRequiredError() }
-            return "/users/\(session.userID)"
-        }
+    func user() async throws -> UserAPI.UserResponse {
+        try await asUser { try await $0.users.call(UserRPC.show, UserAPI.Lookup(id: Caller.current.user)).requiredBody }
     }
 
-    func user() async throws -> UserAPI.UserResponse { try await get(.user, userPath) }
-
-    func cart() async throws -> CartAPI.CartResponse { try await get(.cart, "/cart") }
+    func cart() async throws -> CartAPI.CartResponse {
+        try await asUser { try await $0.carts.call(CartRPC.show).requiredBody }
+    }
 
     func logIn(email: String, password: String) async throws {
         let login: UserAPI.VerifyRequest = .init(email: email, password: password)
-        let tokens: SessionTokens = try await send("POST", .auth, "/auth/login", login).decode()
+        let tokens: SessionTokens = try await peers.auth.call(AuthRPC.logIn, login).requiredBody
         session = StoreSession(refreshToken: tokens.refreshToken, accessToken: tokens.accessToken)
     }
 
-    func get<Value: Decodable>(_ part: ShopPart, _ path: String) async throws -> Value {
-        try await send("GET", part, path).decode()
-    }
-
+    /// Makes a call with the session's user as the `Caller`. It is repeated if the callee rejects the token.
+    ///
+    /// - Throws: the `Problem` of the call, or `LoginRequiredError`.
     @discardableResult
-    func send(
-        _ method: String, _ part: ShopPart, _ path: String, _ body: (any Encodable)? = nil, key: String? = nil,
-        headers: [(name: String, value: String)] = []
-    ) async throws -> ServiceResponse {
-        var request = ServiceRequest(method, path, headers: headers, idempotencyKey: key, timeout: Self.timeout)
-        if let body {
-            request.body = try JSONCoding.encode(body)
-            request.headers.append(("content-type", "application/json"))
+    func asUser<Value>(_ call: (StorePeers) async throws -> Value) async throws -> Value {
+        if let value = try await attempt(call) { return value }
+        try await renew()
+        if let value = try await attempt(call) { return value }
+        throw LoginRequiredError()
+    }
+
+    /// Returns nil if the access token is rejected.
+    private func attempt<Value>(_ call: (StorePeers) async throws -> Value) async throws -> Value? {
+        guard let token = session?.accessToken else { throw LoginRequiredError() }
+        let caller: Caller
+        do { caller = try await app.caller(for: token) } catch let problem as Problem where problem.status < 500 {
+            return nil
         }
+        // The token of an OAuth client has scopes, and must not gain more by being sent as a cookie.
+        guard caller.subject != nil, caller.scopes == nil else { return nil }
         do {
-            var response: ServiceResponse = try await exchange(request, with: part)
-            if Self.rejectsToken(response) {
-                try await renew()
-                response = try await exchange(request, with: part)
-            }
-            if Self.rejectsToken(response) { throw LoginRequiredError() }
-            if let problem = response.problem { throw problem }
-            return response
-        } catch let problem as Problem {
-            throw problem.caused(by: part.rawValue)
+            return try await Caller.$current.withValue(caller) { try await call(peers) }
+        } catch let problem as Problem where problem.status == 401 {
+            return nil
         }
-    }
-
-    private func exchange(_ request: ServiceRequest, with part: ShopPart) async throws -> ServiceResponse {
-        var request: ServiceRequest = request
-        var route: PartitionRoute?
-        if let session, !Self.isPublic(request.path) {
-            request.headers.append(("authorization", "Bearer \(session.accessToken)"))
-            if request.path.hasPrefix("/cart") || request.path.hasPrefix("/orders") { route = .key(session.userID) }
-        }
-        return try await PartitionRoute.$current.withValue(route) { [request] in
-            try await client.send(request, to: part.rawValue)
-        }
-    }
-
-    /// Returns whether a path needs no token. It gets none, because it would reject that of an ended session.
-    private static func isPublic(_ path: String) -> Bool {
-        path == "/users" || ["/products", "/auth/login", "/users/password-resets"].contains(where: path.hasPrefix)
-    }
-
-    private static func rejectsToken(_ response: ServiceResponse) -> Bool {
-        response.status == 401 && ["invalid-token", "token-missing"].contains(response.problem?.slug)
     }
 
     /// Renews the access token. Rotating the refresh token from parallel requests would count as reuse, so it stays.
     private func renew() async throws {
         guard let refreshToken = session?.refreshToken else { throw LoginRequiredError() }
         do {
-            let accessToken: String = try await auth.call(AuthRPC.resume, refreshToken).accessToken
+            let accessToken: String = try await peers.auth.call(AuthRPC.resume, refreshToken).accessToken
             session = StoreSession(refreshToken: refreshToken, accessToken: accessToken)
         } catch let problem as Problem where problem.status == 401 {
             session = nil
             throw LoginRequiredError()
+        }
+    }
+}
+
+extension Reply {
+    /// The body of a reply that is no redirect, and so has one.
+    var requiredBody: Body {
+        get throws {
+            guard let body else { throw Problem.badGateway("A reply has no body.") }
+            return body
         }
     }
 }

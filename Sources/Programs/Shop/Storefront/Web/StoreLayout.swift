@@ -25,7 +25,9 @@ enum StoreLayout {
             \(notice.map { StoreParts.notice($0, .accent) })\(request.problem.map { alert($0, above: page.content) })
             """
         let document: HTML = document(page, links: links, notices: notices)
-        let problem: Problem? = page.problem ?? request.problem
+        var problem: Problem? = page.problem ?? request.problem
+        // A gateway must not count the failure of another component against this one.
+        if let service = problem?.failedService { problem = problem?.caused(by: service) }
         let status: Int = problem?.status ?? 200
         // A 401 would have to offer HTTP authentication.
         var response: Response = .html(document, status: .init(code: status == 401 ? 403 : status), policy: policy)

@@ -3,7 +3,7 @@ import ApusSecurity
 import ApusText
 import HTTPTypes
 
-/// A request from a browser, with its fields and a client that calls the API in its name.
+/// A request from a browser, with its fields and a client that makes calls in its name.
 struct StoreRequest: Sendable {
     let http: Request
     let context: ServiceContext
@@ -42,8 +42,8 @@ struct StoreRequest: Sendable {
         formText = text
     }
 
-    /// Returns a field as one escaped segment of an API path.
-    func segment(_ name: String) -> String { ServiceRequest.pathSegment(self[name]) }
+    /// Returns a field, or nil if it is empty or absent.
+    func optional(_ name: String) -> String? { self[name].isEmpty ? nil : self[name] }
 
     /// - Throws: `Problem` 422 unless the field is an integer.
     func number(_ name: String) throws -> Int64 {

@@ -23,6 +23,8 @@ struct StoreRoutes {
     typealias Handler = @Sendable (StoreRequest) async throws -> Outcome
     typealias Page = @Sendable (StoreRequest) async throws -> StorePage
 
+    /// It is shorter than the timeout of the public port, whose error page knows nothing of the form or the session.
+    private static let timeout: Duration = .seconds(8)
     /// The longest text in a cookie. A proxy responds with 502 if the headers exceed its buffer.
     private static let maxCookieBytes: Int = 1_000
     private static let foreignForm = Problem(
@@ -34,9 +36,8 @@ struct StoreRoutes {
             "Nothing was changed, because you have logged in again since you opened this form. Check it, and send it again."
     )
 
-    let router: RouteCollection<ServiceContext>
-    let client: ServiceClient
-    let auth: Peer
+    let app: ComponentContext
+    let peers: StorePeers
     let publicURL: PublicURL
 
     func get(_ path: String, for access: Access, _ show: @escaping Handler) {
@@ -56,7 +57,7 @@ struct StoreRoutes {
     private func on(
         _ method: HTTPRequest.Method, _ path: String, _ access: Access, show: @escaping Handler, submit: Handler?
     ) {
-        router.on(RouterPath(path), method: method) { [client, auth, publicURL] http, context -> Response in
+        app.router.on(RouterPath(path), method: method) { [app, peers, publicURL] http, context -> Response in
             let origin: String = try await publicURL.text
             let cookies = StoreCookies(publicURL: origin)
             // `isOwnForm` also trusts the public URL, which `Request.cookie` does not know.
@@ -65,9 +66,8 @@ struct StoreRoutes {
             let secret: String? = sent[cookies.csrf].flatMap { $0.value.isEmpty ? nil : $0.value }
             let firstSecret: String = secret ?? Secrets.newToken()
             var request = StoreRequest(
-                http: http, context: context, api: StoreClient(client: client, auth: auth), publicURL: origin,
+                http: http, context: context, api: StoreClient(session, peers: peers, in: app), publicURL: origin,
                 secret: firstSecret)
-            request.api.session = session
             let outcome: Outcome = try await Self.outcome(of: &request, access, show: show, submit: submit)
             var response: Response = await Self.response(outcome, to: request, cookies: cookies)
             // A form from another domain arrives without the cookie, and must not replace it.
@@ -88,7 +88,7 @@ struct StoreRoutes {
     private static func outcome(of request: inout StoreRequest, _ access: Access, show: Handler, submit: Handler?)
         async throws -> Outcome
     {
-        let deadline = Deadline(after: StoreClient.timeout, from: TimeSource.continuous.now())
+        let deadline = Deadline(after: timeout, from: TimeSource.continuous.now())
         do {
             let body: ByteBuffer = try await request.http.body.collect(upTo: request.context.maxUploadSize)
             try request.read(form: String(buffer: body))
@@ -131,6 +131,7 @@ struct StoreRoutes {
     private static func authorize(_ request: StoreRequest, for access: Access, checksForm: Bool) async throws {
         guard access == .anyone || request.api.session != nil else { throw StoreClient.LoginRequiredError() }
         if checksForm, !request.isOwnForm(bindsSession: false) { throw foreignForm }
+        // This is the only check of the role, because the merchant's methods trust their peers.
         if access == .merchant, try await request.api.user().merchant != true {
             throw Problem.forbidden(
                 "This page is for merchants. The operator adds one with “shop merchants add EMAIL”.")
