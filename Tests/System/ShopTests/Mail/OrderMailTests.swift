@@ -21,7 +21,7 @@ struct OrderMailTests {
         async throws
     {
         let parts: [ShopPart] = [.user, .auth, .inventory, .cart, .payment, .order, .mail]
-        try await ServiceBench.run(parts, variables: ["SHOP_MAIL_FROM": #""Nest, Feder & Cö" <nest@example.com>"#]) {
+        try await ServiceBench.run(parts, variables: ["MAIL_FROM": #""Nest, Feder & Cö" <nest@example.com>"#]) {
             bench in
             func file(_ name: String) async throws -> [UInt8] {
                 let url = bench.directory.appending(path: "mail/\(name).eml")
