@@ -15,18 +15,15 @@ struct AuditCommand: AsyncParsableCommand {
             if the merchant chose that. \
             Its memory does not depend on the number of orders. On files, it needs room for a copy of them in TMPDIR.
 
-            With --database it reads one snapshot, and leaves out the open orders of a running shop. On files, stop the \
-            shop first. \
+            It reads all partitions as of one moment, also during a resharding, and leaves out the open orders of a \
+            running shop. Every row must be in the partition of its buyer, and every slot in exactly one partition. \
             After a crash you can run it immediately; it then lists the orders that the next start will complete.
-
-            A partitioned shop is read as of one moment, also on files while it runs, and during a resharding. Every row \
-            must be in the partition of its buyer, and every slot in exactly one partition.
 
             With --with it checks the sites of a shop, each and against each other: no unit is sold twice, no \
             Idempotency-Key has two confirmed orders, and every copy of an order has its order.
 
-            Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such directory, a shop is \
-            running on it, or a file is too damaged); 64 for an invalid flag.
+            Exit status: 0 if the data is consistent; 1 if it is not; 2 if it cannot be read (no such directory, or a file \
+            is too damaged); 64 for an invalid flag.
             """)
 
     @OptionGroup var source: DataOptions

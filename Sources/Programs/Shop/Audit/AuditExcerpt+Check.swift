@@ -42,10 +42,7 @@ extension AuditExcerpt {
         let known: Set<String> = Set(sagas.map(\.id))
         for saga in sagas {
             let subject = "saga \(saga.id)"
-            guard let order = orders[saga.id] else {
-                found.add(subject, "has no order")
-                continue
-            }
+            guard let order = orders[saga.id] else { continue }
             switch (saga.phase, order.status) {
             case ("succeeded", "confirmed"), ("compensated", "cancelled"): break
             case ("succeeded", "cancelled") where isRefunded(order): break
@@ -93,7 +90,7 @@ extension AuditExcerpt {
         return found
     }
 
-    /// Returns the orders whose record in `part` retention may have removed. It removes an order's saga first.
+    /// Returns the orders whose record in `part` retention may have removed. It waits until an order's saga has expired.
     func removedByRetention(from part: ShopPart, existing: [String]) -> Set<String> {
         guard let watermark = watermarks[part] else { return [] }
         return Set(orders.map(\.id).filter { $0 <= watermark }).subtracting(existing + sagas.map(\.id))

@@ -17,7 +17,7 @@ extension AuditExcerpt {
 
     func isRefunded(_ order: Order) -> Bool { order.isDuplicate || refunds[order.id]?.isOpen == false }
 
-    func checkRefunds(_ orders: [String: Order], isPartitioned: Bool) -> [Discrepancy] {
+    func checkRefunds(_ orders: [String: Order]) -> [Discrepancy] {
         let missing: [Discrepancy] = self.orders.filter { $0.claimsRefund && !isRefunded($0) }.map {
             Discrepancy(subject: "order \($0.id)", text: "is marked as refunded, but has no completed refund")
         }
@@ -28,11 +28,7 @@ extension AuditExcerpt {
             guard order.status == (refund.isOpen ? "confirmed" : "cancelled") else {
                 return Discrepancy(subject: subject, text: "is \(state), but its order is \(order.status)")
             }
-            // After a move, the target partition starts the saga again.
-            if isPartitioned, refund.phase == nil { return nil }
-            let phases: [String?] = refund.isOpen ? ["running"] : ["running", "succeeded", nil]
-            guard !phases.contains(refund.phase) else { return nil }
-            return Discrepancy(subject: subject, text: "is \(state), but its saga is \(refund.phase ?? "missing")")
+            return refund.hasJob ? nil : Discrepancy(subject: subject, text: "is open, but has no job")
         }
         return missing + wrong
     }

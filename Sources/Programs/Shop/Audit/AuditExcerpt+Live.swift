@@ -19,10 +19,7 @@ extension AuditExcerpt {
                 (SELECT CASE WHEN twin.idempotency_key = orders.idempotency_key THEN twin.id END FROM orders AS twin
                     WHERE twin.user_id = orders.user_id AND twin.idempotency_key >= orders.idempotency_key
                     AND twin.id <> orders.id ORDER BY twin.idempotency_key LIMIT 1) AS twin_id,
-                (SELECT phase FROM apus_sagas WHERE apus_sagas.id = orders.id) AS order_phase,
-                refunds.order_id, refunds.ended_at,
-                CASE WHEN refunds.order_id IS NOT NULL
-                    THEN (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund') END,
+                \(sagaPhase), refunds.order_id, refunds.ended_at, \(hasRefundJob),
                 refunds.restock, orders.reason
             FROM orders LEFT JOIN order_lines ON order_lines.order_id = id LEFT JOIN refunds ON refunds.order_id = id
             WHERE id = \($0) AND status <> 'pending' \(old)
@@ -41,7 +38,7 @@ extension AuditExcerpt {
                     excerpt.damages.add("order \(id)", "has the same Idempotency-Key as order \(twin)")
                 }
                 if let phase: String = try row.decode(at: 8) { excerpt.sagas.append(Saga(id: id, phase: phase)) }
-                excerpt.refunds[id] = try RefundState(row, at: 9)
+                excerpt.refunds[id] = RefundState(row, at: 9)
             }
             if let product: String = try row.decode(at: 5) {
                 excerpt.orders[excerpt.orders.count - 1].quantities[product, default: 0].add(try row.decode(at: 6))

@@ -41,25 +41,20 @@ extension AuditExcerpt {
             }
             orders.append(order)
         }
-        for row in try connection.query("SELECT id, phase FROM apus_sagas WHERE \(byID)") {
-            let saga = try Saga(id: row.decode(at: 0), phase: row.decode(at: 1))
-            // The saga of a refund is checked with the refund, which may be in another range.
-            if database.tables.contains("refunds"), let order = RefundSaga.orderID(of: saga.id),
-                try connection.queryOne("SELECT 1 FROM refunds WHERE order_id = \(order)") != nil
-            {
-                continue
-            }
-            sagas.append(saga)
+        for row in try connection.query("SELECT id, \(Self.sagaPhase) FROM orders WHERE \(byID)") {
+            guard let phase = try row.decode(at: 1, as: String?.self) else { continue }
+            sagas.append(Saga(id: try row.decode(at: 0), phase: phase))
         }
         if database.tables.contains("refunds") {
+            // The start that creates the table of jobs also enqueues one for each open refund.
+            let hasJob: SQLQuery = database.tables.contains("apus_workflows") ? Self.hasRefundJob : "1"
             for row in try connection.query(
                 """
-                SELECT order_id, ended_at, (SELECT phase FROM apus_sagas WHERE apus_sagas.id = refunds.order_id || '.refund'),
-                    refunds.*
-                FROM refunds WHERE \(byOrderID)
+                SELECT order_id, refunds.ended_at, \(hasJob), refunds.*
+                FROM refunds LEFT JOIN orders ON orders.id = order_id WHERE \(byOrderID)
                 """)
             {
-                refunds[try row.decode(at: 0)] = try RefundState(row, at: 0)
+                refunds[try row.decode(at: 0)] = RefundState(row, at: 0)
             }
         }
         if database.tables.contains("order_drafts") {
@@ -111,13 +106,13 @@ extension AuditExcerpt {
 }
 
 extension AuditExcerpt.RefundState {
-    /// Decodes `order_id`, `ended_at` and the saga's phase, from `index` on, and `restock` by its name.
+    /// Reads `order_id`, `ended_at` and `hasRefundJob`, from `index` on, and `restock` by its name.
     ///
     /// Returns nil if an outer join has found no refund.
-    init?(_ row: SQLRow, at index: Int) throws {
+    init?(_ row: SQLRow, at index: Int) {
         guard row.values[index] != .null else { return nil }
         self.init(
-            isOpen: row.values[index + 1] == .null, phase: try row.decode(at: index + 2), restocks: Refund.restocks(row)
-        )
+            isOpen: row.values[index + 1] == .null, hasJob: row.values[index + 2] != .integer(0),
+            restocks: Refund.restocks(row))
     }
 }

@@ -49,13 +49,14 @@ struct AuditExcerpt: Sendable {
 
     struct RefundState: Sendable, Equatable {
         let isOpen: Bool
-        /// The phase of its saga, or nil if that was removed.
-        let phase: String?
+        /// False if it is open, and no job will complete it.
+        var hasJob: Bool = true
         /// False if the units stay sold.
         var restocks: Bool = true
     }
 
     struct Saga: Sendable, Equatable {
+        /// The ID of its order.
         let id: String
         /// `running`, `compensating`, `succeeded`, `compensated`, …
         let phase: String

@@ -51,7 +51,7 @@ struct AuditReport: Sendable {
         rowFindings.add(excerpt.damages, to: .files)
         rowFindings.add(excerpt.checkOrders(), to: .orders)
         rowFindings.add(excerpt.checkSagas(orders), to: .sagas)
-        rowFindings.add(excerpt.checkRefunds(orders, isPartitioned: !excerpt.orderCounts.isEmpty), to: .refunds)
+        rowFindings.add(excerpt.checkRefunds(orders), to: .refunds)
         rowFindings.add(excerpt.checkReservations(orders), to: .reservations)
         rowFindings.add(excerpt.checkMoney(orders), to: .money)
         rowFindings.add(excerpt.checkCharges(orders), to: .charges)

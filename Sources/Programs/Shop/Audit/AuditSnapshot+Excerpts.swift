@@ -2,7 +2,7 @@ import ApusApp
 
 extension AuditSnapshot {
     static let orderIndexes: [AuditRange.Index] =
-        ["orders", "apus_sagas", "order_copies"].map { ($0, ["id"]) } + recordTables.map { ($0, ["order_id"]) }
+        ["orders", "order_copies"].map { ($0, ["id"]) } + recordTables.map { ($0, ["order_id"]) }
     static let keyIndexes: [AuditRange.Index] = [("orders", keyColumns), ("order_copies", keyColumns)]
     static let cartIndex: AuditRange.Index = ("carts", ["user_id"])
     private static let keyColumns: [String] = ["user_id", "idempotency_key"]
@@ -11,15 +11,19 @@ extension AuditSnapshot {
         "charges", "ledger",
     ]
 
-    /// Returns the stock, with the findings about damaged files and slots.
+    /// Returns the stock, with the findings about damaged files, slots, and sagas without an order.
     func stock() async throws -> AuditExcerpt {
         var stock = try await excerpt { excerpt, database, connection in
             if !database.stored.isOnServer { excerpt.damages += try Self.checkFile(of: database, connection) }
+            // A move copies and deletes the sagas and the orders one after the other.
+            if database.part == .order, !map.isMoving(database.stored.schema.partition) {
+                excerpt.damages += try AuditExcerpt.checkOpenSagas(connection)
+            }
             guard database.part == .inventory else { return }
             excerpt.products = try AuditExcerpt.products(in: connection)
             if database.tables.contains("retired_stock") { excerpt.retired = try RetiredStock.read(connection) }
             guard !map.partitions.isEmpty else { return }
-            excerpt.pools = try InventoryStore.table().pools(at: database.stored.schema.partition, connection)
+            excerpt.pools = try InventoryStore.table.pools(at: database.stored.schema.partition, connection)
         }
         stock.damages += AuditExcerpt.checkSlots(map)
         return stock

@@ -3,22 +3,23 @@ import ApusObservability
 import ApusPrimitives
 import ApusSecurity
 import Metrics
+import ServiceLifecycle
 
 /// Audits a running shop: the stock on a snapshot of the inventory, and each finished order against its reservation and
 /// its payments. It also rechecks older orders in a cycle.
 ///
 /// Services are read at different times, perhaps from replicas, so only a finding in two rounds in a row is a breach.
 struct LiveAuditor: Sendable {
-    static let interval = Duration.milliseconds(200)
-    /// A longer interval, because every partition has an auditor and together they would load a shared machine.
-    private static let partitionInterval: Duration = .seconds(1)
+    static let interval: Duration = .seconds(5)
     /// The number of older orders that each round checks again.
-    static let rechecks = 32
+    static let rechecks: Int = 128
     /// The maximum number of findings that are kept, and of orders that are checked again for them.
     static let maxFindings = 100
     private static let maxFresh: Int = AuditExcerpt.maxExcerpt - rechecks - maxFindings
     /// The milliseconds allowed from reading the clock to committing. Slower orders are checked by a later cycle.
     private static let commitLag: Int64 = 400
+    /// The milliseconds before the last end whose orders a crash may have left unchecked.
+    private static let restartLag: Int64 = 10_000
 
     struct Status: Codable, Sendable, Equatable {
         var rounds = 0
@@ -36,7 +37,7 @@ struct LiveAuditor: Sendable {
 
     /// How far the orders have been checked.
     private struct Cursor {
-        /// The end time and ID of the last order that was checked.
+        /// The end time and the ID of the last saga whose order was checked.
         var ended: (time: Int64, id: String) = (0, "")
         var rechecked = ""
     }
@@ -59,15 +60,24 @@ struct LiveAuditor: Sendable {
 
     var status: Status { state.withLock { $0.status } }
 
-    var nextInterval: Duration {
-        store.partition == nil || state.withLock { $0.isBehind || !$0.findings.isEmpty }
-            ? Self.interval : Self.partitionInterval
+    private var breachGauge: Meter {
+        Meter(label: "shop_audit_breaches", dimensions: [("partition", String(store.partition?.number ?? 1))])
     }
 
-    var breachGauge: Meter {
-        Meter(
-            label: "shop_audit_breaches",
-            dimensions: store.partition.map { [("partition", String($0.number))] } ?? [])
+    /// Declares the job that audits a partition while `isOn` is true.
+    func schedule(in app: ComponentContext, while isOn: LiveSetting<Bool>) {
+        // A test that skips days would run every round.
+        guard app.partition != nil else { return }
+        app.every(Self.interval, "live-audit") {
+            guard isOn.value else { return }
+            repeat { try await round() } while state.withLock({ $0.isBehind }) && !store.isMoving
+        }
+        let clearing = ClosureService {
+            try? await gracefulShutdown()
+            // The alert of a partition follows it to its next owner.
+            breachGauge.set(0.0)
+        }
+        app.run([clearing])
     }
 
     /// Runs one audit round. Do not call it concurrently. If it fails, the next round repeats its work.
@@ -75,17 +85,21 @@ struct LiveAuditor: Sendable {
         guard !pausesForMove() else { return }
         var next = state.withLock { $0 }
         let settled = clock.milliseconds - Self.commitLag
-        // A crash may have left the last finished orders unchecked.
-        if next.status.rounds == 0 { next.cursor.ended.time = (try await store.lastEnd() ?? 0) - 5 * Self.commitLag }
+        if next.status.rounds == 0 {
+            next.cursor.ended.time = (try await store.database.read(AuditExcerpt.lastSagaEnd) ?? 0) - Self.restartLag
+        }
         let (oldestOpen, fresh, old) = try await store.database.read { [cursor = next.cursor] connection in
-            (
-                try OrderStore.oldestOpen(in: connection),
-                try OrderStore.ended(after: cursor.ended, upTo: settled, limit: Self.maxFresh, in: connection),
-                try OrderStore.ids(after: cursor.rechecked, limit: Self.rechecks, in: connection)
+            let open: SQLQuery = "SELECT id FROM orders WHERE status = 'pending' ORDER BY id LIMIT 1"
+            let old: SQLQuery =
+                "SELECT id FROM orders WHERE id > \(cursor.rechecked) ORDER BY id LIMIT \(Self.rechecks)"
+            return (
+                try connection.queryValue(open, as: String.self),
+                try AuditExcerpt.sagaEnds(after: cursor.ended, upTo: settled, limit: Self.maxFresh, connection),
+                try connection.query(old, as: String.self)
             )
         }
         let newest: String = Identifiers.first(at: settled)
-        let ended: [String] = fresh.map { RefundSaga.orderID(of: $0.id) ?? $0.id }
+        let ended: [String] = fresh.map { AuditExcerpt.orderID(ofSaga: $0.id) }
         let ids: [String] = Set(ended + old + next.suspects).sorted()
         next.cursor = Cursor(
             ended: fresh.last ?? next.cursor.ended, rechecked: old.count < Self.rechecks ? "" : old.last ?? "")
@@ -122,9 +136,7 @@ struct LiveAuditor: Sendable {
         // Any order without a saga may lack its reservation. If that was lost, the product's totals show it.
         excerpt.watermarks[.inventory] = ended.max()
         let orders = excerpt.ordersByID
-        let findings =
-            excerpt.checkRefunds(orders, isPartitioned: store.partition != nil) + excerpt.checkReservations(orders)
-            + excerpt.checkMoney(orders)
+        let findings = excerpt.checkRefunds(orders) + excerpt.checkReservations(orders) + excerpt.checkMoney(orders)
         guard !findings.isEmpty else { return excerpt.damages }
 
         // A refund or retention may have changed an order since it was read. Both begin in the order's database.

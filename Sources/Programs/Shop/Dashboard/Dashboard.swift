@@ -8,10 +8,9 @@ struct Dashboard: Component {
     static let storage: ComponentStorage = .stateless
     static let callPolicy: ResiliencePolicy.Configuration = .calls
     static let policyNames: [String] = ["dashboard-orders"]
-    /// The path of the operator's pages. The gateway does not route to it.
+    /// The path of the operator's pages, on the private port.
     static let path: String = "/internal/dashboard"
-    /// The settings that the operator can change, to which the components of this process add theirs.
-    static let operatorSettings: Dependency<OperatorSettings> = Dependency("operator") { _ in OperatorSettings() }
+    /// The settings that the operator can change.
     static let settings: [(component: String, all: [any AnySetting])] = [
         (Users.name, UserTunable.all), (Auth.name, AuthTunable.all), (Inventory.name, InventoryTunable.all),
         (Payments.name, PaymentTunable.all), (Orders.name, OrderSettings.all),
@@ -19,7 +18,7 @@ struct Dashboard: Component {
 
     static func build(_ app: ComponentContext) throws {
         let overview = OrderOverview(orders: app.optionalPeer(Orders.self), inventory: app.optionalPeer(Inventory.self))
-        let settings: OperatorSettings = try allSettings(in: app)
+        let settings: OperatorSettings = allSettings(in: app)
         let pages = ShopPages(overview, in: app)
         try app.cluster.changeConsole { additions in
             additions.sections = [pages]
@@ -29,7 +28,7 @@ struct Dashboard: Component {
             name: "Apus Shop", tabs: [ConsoleTab(title: "Shop", path: "/"), ConsoleTab(title: "Sale", path: "/sale")])
         app.router.get("/sale") { _, _ in buyers.response(await pages.sale(isPublic: true), at: "/sale") }
         OrderCSV.addRoute(to: app)
-        try Storefront.add(to: app, overview: overview)
+        try Storefront.add(to: app)
 
         let operators = PublicPages(
             name: "Apus Shop",
@@ -60,13 +59,12 @@ struct Dashboard: Component {
                 return try Response.json(try await overview.inventory.call(InventoryRPC.restock, restock))
             }
         }
-        app.serveBehindGateway()
     }
 
-    /// Adds the settings of components in other processes. Local components have already added theirs.
-    private static func allSettings(in app: ComponentContext) throws -> OperatorSettings {
-        let known: OperatorSettings = try app.dependency(operatorSettings)
-        for (name, all) in settings where !known.knows(name) {
+    /// Follows the settings of all components, which may run in other processes.
+    private static func allSettings(in app: ComponentContext) -> OperatorSettings {
+        let known = OperatorSettings()
+        for (name, all) in settings {
             let center = ConfigCenter(store: app.store, namespace: name, defaults: all.defaults, logger: app.logger)
             known.add(center) { name == Orders.name ? OrderSettings.validationError(ofKey: $0, $1) : nil }
             app.run([center])

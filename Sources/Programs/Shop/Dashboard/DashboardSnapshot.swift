@@ -33,7 +33,7 @@ struct DashboardSnapshot: Sendable {
     }
 }
 
-/// An order in the response of `GET /internal/orders/recent`, without customer or card data.
+/// An order as the operator sees it, without customer or card data.
 struct RecentOrder: Codable, Sendable {
     /// Describes a step that is overdue, or in which an operator has intervened.
     struct Note: Codable, Sendable {

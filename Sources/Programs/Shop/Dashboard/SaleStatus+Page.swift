@@ -3,7 +3,7 @@ import ApusConsole
 
 extension SaleStatus {
     /// An auditor that has completed no round for this many milliseconds is shown as not running.
-    private static let maxSilence: Int64 = 5_000
+    private static let maxSilence: Int64 = 15_000
 
     /// - Parameter now: in milliseconds since 1970.
     /// - Parameter isPublic: leaves out the auditor's findings, which name orders and their amounts.

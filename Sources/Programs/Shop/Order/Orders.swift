@@ -33,6 +33,12 @@ struct Orders: Component {
             return NoContent()
         }
 
+        try OrderRetention.schedule(in: app, for: service)
+        let auditor = LiveAuditor(
+            store: service.store, inventory: service.inventory, payments: service.payments, clock: app.clock,
+            logger: app.logger)
+        auditor.schedule(in: app, while: service.settings.isAuditing)
+
         // These concern no single buyer.
         app.inEachPartition {
             OrderAdmin(in: app) { try await shared?.whyMissing($0) }.expose(in: app)
@@ -42,6 +48,8 @@ struct Orders: Component {
             app.serve(OrderRPC.recent) { try await service.recent(limit: min(max($0, 1), OrderRPC.maxRecent)) }
             app.serve(OrderRPC.overdue) { try await service.overdue(limit: min(max($0, 1), OrderRPC.maxRecent)) }
             app.serve(OrderRPC.intervene) { try await service.intervene($0) }
+            app.serve(OrderRPC.status) { try await service.store.status(of: $0) }
+            app.serve(OrderRPC.sale) { _ in try await service.sale(audit: auditor.status) }
             app.serve(OrderRPC.outboxLength) { _ in try await Outbox.count(in: app.database) }
         }
 

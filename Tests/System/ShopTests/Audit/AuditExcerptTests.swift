@@ -174,7 +174,7 @@ struct AuditExcerptTests {
     /// Returns the records with order A refunded up to the given step.
     private func refunded(money: Bool, stock: Bool, isOpen: Bool) -> AuditExcerpt {
         var excerpt = makeExcerpt()
-        excerpt.refunds["A"] = .init(isOpen: isOpen, phase: isOpen ? "running" : "succeeded")
+        excerpt.refunds["A"] = .init(isOpen: isOpen)
         if money {
             excerpt.charges[0] = .init(orderID: "A", state: "refunded")
             excerpt.ledger.append(.init(orderID: "A", amount: -300, currency: "EUR"))
@@ -215,16 +215,16 @@ struct AuditExcerptTests {
         #expect(excerpt.discrepancies().map(\.subject).contains(isConfirmed ? "order A" : "saga A"))
     }
 
-    @Test func `a refund must agree with its order and its saga`() {
+    @Test func `a refund must agree with its order, and have a job`() {
         #expect(
-            findings { $0.refunds["A"] = .init(isOpen: true, phase: nil) } == [
-                "refund A: is open, but its saga is missing"
+            findings { $0.refunds["A"] = .init(isOpen: true, hasJob: false) } == [
+                "refund A: is open, but has no job"
             ])
         #expect(
-            findings { $0.refunds["A"] = .init(isOpen: false, phase: nil) } == [
+            findings { $0.refunds["A"] = .init(isOpen: false) } == [
                 "refund A: is done, but its order is confirmed"
             ])
-        #expect(findings { $0.refunds["X"] = .init(isOpen: false, phase: nil) } == ["refund X: has no order"])
+        #expect(findings { $0.refunds["X"] = .init(isOpen: false) } == ["refund X: has no order"])
     }
 
     @Test func `a free order needs no charge`() {

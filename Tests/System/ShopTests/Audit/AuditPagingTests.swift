@@ -68,7 +68,7 @@ struct AuditPagingTests {
             // These refunds change rows that the scan has passed, while it runs and after it has caught up.
             if let id = [3: "A0", 30: "A1"][round] {
                 _ = try await InventoryStore(database: database).run(
-                    .init(action: .release, orderID: id, token: .max, now: 0))
+                    .init(action: .release, orderID: id, now: 0))
             }
             #expect(try await auditor.findings(settledBefore: "z") == [])
             let sizes: [Int] = counted.resultSizes.withLock { $0 }

@@ -44,16 +44,17 @@ enum AuditedRows {
     }
 
     static func beginRefund(of id: String, _ connection: any SQLConnection) throws {
-        let saga = RefundSaga.id(of: id)
+        try connection.execute("INSERT INTO refunds (order_id, requested_by, requested_at) VALUES (\(id), 'test', 0)")
+        try Refund.job.enqueue(.init(orderID: id, userID: "ada"), key: id, partitionKey: "ada", in: connection)
+    }
+
+    /// Stores the saga of an order, which has succeeded if it has an end.
+    static func addSaga(of id: String, user: String = "ada", endedAt: Int64?, _ connection: any SQLConnection) throws {
         try connection.execute(
             """
-            INSERT INTO refunds (order_id, requested_by, requested_at)
-            VALUES (\(id), 'test', 0)
-            """)
-        try connection.execute(
-            """
-            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms)
-            VALUES (\(saga), 'refund', 'running', '', '', 1, 0, 0)
+            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms, ended_at_ms)
+            VALUES (\("/\(user)/order/\(id)"), 'order', \(endedAt == nil ? "running" : "succeeded"), '', '', 1, 0, 0,
+                \(endedAt))
             """)
     }
 }

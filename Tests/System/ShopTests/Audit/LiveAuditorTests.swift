@@ -14,8 +14,9 @@ struct LiveAuditorTests {
     private let auditor: LiveAuditor
 
     init() async throws {
-        let database = try await Fixtures.database(
-            [ShopPart.order, .inventory, .payment].flatMap(\.migrations))
+        var seen: Set<[String]> = []
+        let migrations = [ShopPart.order, .inventory, .payment].flatMap(\.migrations)
+        let database = try await Fixtures.database(migrations.filter { seen.insert([$0.group, $0.name]).inserted })
         let stock = StockAuditor(database: database)
         self.database = database
         let peer = PeerStub()
@@ -30,7 +31,7 @@ struct LiveAuditorTests {
 
     /// Sells an order step by step, with an audit round after each step that must find nothing.
     private func sell(_ id: String) async throws {
-        let (inventory, token) = (InventoryService(database: database), ClaimToken(1))
+        let inventory = InventoryService(database: database)
         let payment = PaymentService(database: database, vault: Fixtures.vault)
         let line = OrderLine(productID: "wind-vane", name: "Vane", unitPrice: 5, quantity: 2, total: 10)
         let order = Order(
@@ -38,18 +39,13 @@ struct LiveAuditorTests {
             createdAt: 0)
         let attempt = IdempotencyKey(id).map { OrderStore.Attempt(key: $0, fingerprint: []) }
         _ = try await database.transaction { try OrderStore.insert(order, attempt: attempt, in: $0) }
-        _ = try await inventory.reserve(InventoryServiceTests.request(id, [("wind-vane", 2)]), token: token)
-        let card = try await payment.tokenize(.init(cardNumber: TestCard.approves.rawValue)).cardToken
-        _ = try await payment.charge(
-            .init(orderID: id, amount: Money(10), currency: "EUR", cardToken: card), token: token)
+        try await inventory.reserve(InventoryServiceTests.lines([("wind-vane", 2)]), for: id)
+        let card = try await payment.tokenize(TestCard.approves.rawValue)
+        try await payment.charge(.init(orderID: id, userID: "ada", amount: Money(10), currency: "EUR", cardToken: card))
         #expect(try await breaches() == [])
-        _ = try await inventory.commit(orderID: id, token: token)
+        try await inventory.commit(id)
         try await OrderStore(database: database).confirm(id, at: 0)
-        try await database.execute(
-            """
-            INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms, ended_at_ms)
-            VALUES (\(id), 'order', 'succeeded', '', '', 1, 0, 0, \(clock.milliseconds))
-            """)
+        try await database.transaction { try AuditedRows.addSaga(of: id, endedAt: clock.milliseconds, $0) }
         #expect(try await breaches() == [])
     }
 
@@ -103,7 +99,7 @@ struct LiveAuditorTests {
         #expect(try await breaches() == [])
         if skipped != 1 {
             _ = try await InventoryStore(database: database).run(
-                .init(action: .release, orderID: "00A", token: .max, now: 0))
+                .init(action: .release, orderID: "00A", now: 0))
         }
         #expect(try await breaches() == [])
         try await database.execute("UPDATE orders SET status = 'cancelled'")
@@ -119,8 +115,18 @@ struct LiveAuditorTests {
         try await database.execute("UPDATE refunds SET ended_at = 1, restock = 0")
         #expect(try await breaches() == [])
         _ = try await InventoryStore(database: database).run(
-            .init(action: .release, orderID: "00A", token: .max, now: 0))
+            .init(action: .release, orderID: "00A", now: 0))
         #expect(try await breaches() == ["order 00A: was refunded without a restock, but no stock was sold for it"])
+    }
+
+    @Test func `a refund without a job, and a saga without an order, are found`() async throws {
+        try await sell("00A")
+        try await database.transaction { try AuditedRows.beginRefund(of: "00A", $0) }
+        try await database.execute("UPDATE apus_workflows SET ended_at_ms = 1")
+        #expect(try await breaches() == ["refund 00A: is open, but has no job"])
+        try await database.transaction { try AuditedRows.addSaga(of: "00B", endedAt: nil, $0) }
+        let found = try await database.read(AuditExcerpt.checkOpenSagas)
+        #expect(found.map(\.description) == ["saga 00B: has no order"])
     }
 
     @Test func `retention is no breach, but a change of its totals is`() async throws {

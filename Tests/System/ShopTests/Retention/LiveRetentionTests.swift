@@ -9,12 +9,9 @@ import Testing
 
 extension LiveTests {
     @Suite(.tags(.system)) struct LiveRetentionTests {
-        private static let variants: [[String: String]] = [["SHOP_PARTITIONED": "1"]] + LiveShop.variants
-
-        @Test(.tags(.prove), .timeLimit(.minutes(5)), arguments: variants.prefix(Search.count(1, of: variants.count)))
-        func `orders, their keys and the audit outlast their working records`(variables: [String: String]) async throws
-        {
-            let shop = try await LiveShop(arguments: ["--retention", "1s"], environment: variables)
+        @Test(.tags(.prove), .timeLimit(.minutes(5)))
+        func `orders, their keys and the audit outlast their working records`() async throws {
+            let shop = try await LiveShop(arguments: ["--retention", "1s"])
             try await shop.start()
             try await Operator(of: shop, client: .shared).makeSignUpCheap()
             let ada = try await Customer("ada", client: .shared, url: shop.url)
@@ -36,10 +33,8 @@ extension LiveTests {
                     try await database.query("SELECT 1 FROM \(raw: table)").isEmpty
                 }
             }
-            if variables["SHOP_PARTITIONED"] != nil {
-                let result = try await shop.command(["reshard", "--to", "2"])
-                #expect(result.status == 0, "\(result.output)")
-            }
+            let result = try await shop.command(["reshard", "--to", "2"])
+            #expect(result.status == 0, "\(result.output)")
             for (card, id) in ids {
                 #expect(try await order(card) == id)
                 let seen = try await ada.get("/orders/\(id)").decode(Customer.Seen.self)

@@ -23,17 +23,17 @@ import Testing
         let shop = try await RetainingShop(engine)
         let id = try await shop.sell()
         try await shop.pass(after: 59)
+        try await shop.pass(expiresSagas: false)
         #expect(try await shop.counts() == [1, 1, 1])
-        await #expect(throws: Problem.self) { try await shop.pass(isCartDown: true) }
-        #expect(try await shop.counts() == [0, 0, 1])
+        await #expect(throws: Problem.self) { try await shop.pass(isInventoryDown: true) }
+        #expect(try await shop.counts() == [0, 1, 0])
         try await shop.pass()
 
         let calls: [() async throws -> Void] = [
-            { _ = try await shop.inventory.reserve(RetainingShop.request(id), token: ClaimToken(1)) },
-            { _ = try await shop.inventory.commit(orderID: id, token: ClaimToken(1)) },
-            { _ = try await shop.inventory.release(orderID: id, token: ClaimToken(1)) },
-            { _ = try await shop.carts.checkOut(.init(orderID: id, version: 2), userID: id) },
-            { _ = try await shop.carts.restore(.init(orderID: id), userID: id) },
+            { try await shop.inventory.reserve(RetainingShop.lines, for: id) },
+            { try await shop.inventory.commit(id) }, { try await shop.inventory.release(id) },
+            { try await shop.carts.checkOut(RetainingShop.checkout(id, version: 2)) },
+            { try await shop.carts.restore(RetainingShop.checkout(id)) },
         ]
         for call in calls { await #expect(throws: RetentionGate.orderEnded) { try await call() } }
         #expect(try await shop.counts() == [0, 0, 0])
@@ -43,7 +43,7 @@ import Testing
     @Test func `a stuck order, and one after the clock was set back, are sold below the watermark`() async throws {
         let shop = try await RetainingShop(.sqlite)
         let stuck = try await shop.accept()
-        _ = try await shop.carts.checkOut(.init(orderID: stuck, version: 1), userID: stuck)
+        try await shop.carts.checkOut(RetainingShop.checkout(stuck))
         try await shop.sell()
         try await shop.pass()
         #expect(try await shop.counts() == [1, 0, 1])
@@ -68,7 +68,7 @@ import Testing
         }
         let late = InventoryService(database: shop.inventory.store.database, gate: gate)
         await #expect(throws: RetentionGate.orderEnded) {
-            try await late.reserve(RetainingShop.request(id), token: ClaimToken(1))
+            try await late.reserve(RetainingShop.lines, for: id)
         }
     }
 
@@ -86,7 +86,7 @@ import Testing
             }
         }
         try await shop.pass(ledger: [.init(orderID: overpaid, amount: 1, currency: "EUR")])
-        #expect(try await shop.counts() == [3, 2 + WorkingRecords.maxLines, 3])
+        #expect(try await shop.counts() == [0, 2 + WorkingRecords.maxLines, 3])
     }
 
     @Test(.tags(.engines), arguments: StoreEngine.inTier, [false, true])
@@ -96,14 +96,13 @@ import Testing
         try await shop.sell()
         if isRemoved { try await shop.pass() }
         func takeBack() async throws {
-            let state = try await shop.inventory.takeBack(RetainingShop.request(id), token: ClaimToken(.max))
-            #expect(state == .released)
+            try await shop.inventory.takeBack(RetainingShop.lines, of: id)
             #expect(try await shop.sold() == 2)
         }
         try await shop.orders.database.execute(
             "INSERT INTO refunds (order_id, reason, requested_by, requested_at) VALUES (\(id), '', '', 0)")
         try await shop.pass()
-        #expect(try await shop.counts() == (isRemoved ? [0, 0, 0] : [1, 1, 1]))
+        #expect(try await shop.counts() == (isRemoved ? [0, 0, 0] : [0, 1, 1]))
         try await takeBack()
         try await shop.pass()
         try await takeBack()
@@ -134,11 +133,12 @@ import Testing
             #expect(try await shop.audit() == [7, 0, 3])
 
             let target = InventoryService(
-                database: shop[3].store.database, borrower: shop[3].borrower, gate: RetentionGate { _ in .confirmed })
+                database: shop[3].store.database, borrower: shop[3].stock.borrower,
+                gate: RetentionGate { _ in .confirmed })
             // A move copies the mark.
             try await target.store.database.transaction { try RetentionMarks.advance(to: "a", $0) }
-            let request = InventoryServiceTests.request("a", [(LendingInventories.product, 3)])
-            for _ in 0..<2 { _ = try await target.takeBack(request, token: ClaimToken(.max)) }
+            let lines = InventoryServiceTests.lines([(LendingInventories.product, 3)])
+            for _ in 0..<2 { try await target.takeBack(lines, of: "a") }
             #expect(try await shop.audit() == [10, 0, 0])
         }
     }

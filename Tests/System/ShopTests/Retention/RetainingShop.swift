@@ -16,14 +16,16 @@ struct RetainingShop: Sendable {
 
     init(_ engine: StoreEngine) async throws {
         let orders: OrderStore = OrderStore(database: try await engine.database(ShopPart.order.migrations))
-        let gate: RetentionGate = RetentionGate { try await orders.status(of: $0) ?? .cancelled }
+        let gate: RetentionGate = RetentionGate { try await orders.status(of: $0) }
         self.orders = orders
         inventory = InventoryService(database: try await engine.database(InventoryStore.migrations), gate: gate)
         carts = CartService(database: try await engine.database(CartStore.migrations), gate: gate) { _ in [] }
     }
 
-    static func request(_ id: String) -> InventoryAPI.ReserveRequest {
-        .init(orderID: id, lines: [.init(productID: product, quantity: 2)])
+    static let lines: [Reservation.Line] = [.init(productID: product, quantity: 2)]
+
+    static func checkout(_ id: String, version: Int64 = 1) -> CartRPC.Checkout {
+        .init(orderID: id, userID: id, version: version)
     }
 
     /// Accepts a free order of two units, whose buyer has the same ID.
@@ -37,11 +39,7 @@ struct RetainingShop: Sendable {
         _ = try await carts.store.add(.init(userID: id, productID: Self.product, quantity: 2))
         try await orders.database.transaction { connection in
             _ = try OrderStore.insert(order, attempt: nil, in: connection)
-            try connection.execute(
-                """
-                INSERT INTO apus_sagas (id, name, phase, state, steps, token, due_at_ms, created_at_ms)
-                VALUES (\(id), 'order', 'running', '', '', 1, 0, 0)
-                """)
+            try AuditedRows.addSaga(of: id, user: id, endedAt: nil, connection)
         }
         return id
     }
@@ -50,28 +48,35 @@ struct RetainingShop: Sendable {
     @discardableResult
     func sell(_ accepted: String? = nil) async throws -> String {
         let id: String = if let accepted { accepted } else { try await accept() }
-        _ = try await carts.checkOut(.init(orderID: id, version: 1), userID: id)
-        _ = try await inventory.reserve(Self.request(id), token: ClaimToken(1))
-        _ = try await inventory.commit(orderID: id, token: ClaimToken(1))
+        try await carts.checkOut(Self.checkout(id))
+        try await inventory.reserve(Self.lines, for: id)
+        try await inventory.commit(id)
         try await orders.confirm(id, at: clock.milliseconds)
-        try await orders.database.execute("UPDATE apus_sagas SET phase = 'succeeded', ended_at_ms = 0 WHERE id = \(id)")
+        try await orders.database.execute(
+            "UPDATE apus_sagas SET phase = 'succeeded', ended_at_ms = \(clock.milliseconds) WHERE id LIKE \("%/\(id)")")
         return id
     }
 
-    func pass(after seconds: Int64 = 61, isCartDown: Bool = false, ledger: [AuditExcerpt.LedgerEntry] = []) async throws
-    {
+    func pass(
+        after seconds: Int64 = 61, expiresSagas: Bool = true, isInventoryDown: Bool = false,
+        ledger: [AuditExcerpt.LedgerEntry] = []
+    ) async throws {
         let (reservations, checkouts) = (inventory.store.workingRecords, carts.store.workingRecords)
         let peer = PeerStub()
             .on(InventoryRPC.records) { try await reservations.page($0) }
-            .on(InventoryRPC.removeRecords) { try await reservations.remove($0) }
-            .on(CartRPC.records) { try await checkouts.page($0) }
-            .on(CartRPC.removeRecords) { records in
-                if isCartDown { throw Problem.unavailable("No route.") }
-                return try await checkouts.remove(records)
+            .on(InventoryRPC.removeRecords) { records in
+                if isInventoryDown { throw Problem.unavailable("No route.") }
+                return try await reservations.remove(records)
             }
+            .on(CartRPC.records) { try await checkouts.page($0) }
+            .on(CartRPC.removeRecords) { try await checkouts.remove($0) }
             .on(PaymentRPC.ledger) { _ in ledger }
             .peer
         clock.advance(seconds: seconds)
+        if expiresSagas {
+            try await orders.database.execute(
+                "DELETE FROM apus_sagas WHERE ended_at_ms < \(clock.milliseconds - 60_000)")
+        }
         try await OrderRetention(
             period: .seconds(60), store: orders, carts: peer, inventory: peer, payments: peer, clock: clock.clock
         ).pass()
@@ -90,6 +95,8 @@ struct RetainingShop: Sendable {
     func sold() async throws -> Int64 {
         let database: any SQLDatabase = inventory.store.database
         #expect(try await StockAuditor(database: database).findings(settledBefore: "0") == [])
-        return try await database.query("SELECT sold FROM products WHERE id = \(Self.product)")[0].decode(at: 0)
+        let moved: SQLQuery = "SELECT COALESCE(MAX(sold), 0) FROM moved_stock WHERE product_id = \(Self.product)"
+        return try await database.query("SELECT sold - (\(moved)) FROM products WHERE id = \(Self.product)")[0].decode(
+            at: 0)
     }
 }

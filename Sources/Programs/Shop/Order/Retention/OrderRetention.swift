@@ -4,7 +4,7 @@ import ApusSecurity
 /// Removes the working records of orders that ended longer ago than `--retention`.
 ///
 /// Each pass goes through the old checkouts and reservations that still exist. So it needs no stored position, completes what a
-/// crash has interrupted, and steps over the orders that it must keep. Any number of instances may run it concurrently.
+/// crash has interrupted, and steps over the orders that it must keep. The sagas expire by themselves after the same period.
 struct OrderRetention: Sendable {
     /// The milliseconds for which unpaid orders must be kept, for the limit `max_unpaid_per_hour`.
     private static let unpaidWindow: Int64 = 3_600_000
@@ -16,13 +16,11 @@ struct OrderRetention: Sendable {
     let payments: Peer
     let clock: WallClock
 
-    var interval: Duration { min(max(period / 10, .seconds(1)), .seconds(60)) }
-
     func pass() async throws {
         let now: Int64 = clock.milliseconds
         let cutoff: Int64 = now - period.components.seconds * 1000
         var next: String? = ""
-        while let after = next, !store.isMoving {
+        while let after = next {
             next = try await removePage(.init(after: after, before: Identifiers.first(at: cutoff)), cutoff: cutoff)
         }
         try await store.removeUnpaid(notedBefore: min(cutoff, now - Self.unpaidWindow))
@@ -49,26 +47,37 @@ struct OrderRetention: Sendable {
         excerpt.checkouts = checkouts
         excerpt.ledger = ledger
         let sound: [String] = Self.ordersWithoutFindings(in: excerpt)
-        guard !sound.isEmpty, try await store.removeRecords(of: sound, refunded: Set(excerpt.refunds.keys)) else {
-            return next
-        }
+        guard !sound.isEmpty else { return next }
+        try await store.removePlaces(of: sound)
         let removed: Set<String> = Set(sound)
-        async let cartCount: Int = carts.call(CartRPC.removeRecords, checkouts.filter { removed.contains($0.orderID) })
+        // The reservations go last, so that one which is missing beside its checkout is known to be lost.
+        let taken: [WorkingRecords.Record] = checkouts.filter { removed.contains($0.orderID) }
+        guard try await carts.call(CartRPC.removeRecords, taken) == taken.count else { return next }
         _ = try await inventory.call(InventoryRPC.removeRecords, reservations.filter { removed.contains($0.orderID) })
-        _ = try await cartCount
         return next
     }
 
-    /// Returns the orders that pass the audit. The records of the others stay, as evidence.
+    /// Returns the orders whose sagas have expired, and that pass the audit. The records of those that fail stay, as evidence.
     private static func ordersWithoutFindings(in records: AuditExcerpt) -> [String] {
         var excerpt: AuditExcerpt = records
         let orders: [String: AuditExcerpt.Order] = excerpt.ordersByID
-        // An interrupted pass may have removed a record of any order whose saga is gone.
-        for part in [ShopPart.cart, .inventory] { excerpt.watermarks[part] = orders.keys.max() }
+        // An interrupted pass may have removed the checkout of any order whose saga is gone.
+        excerpt.watermarks[.cart] = orders.keys.max()
         let checks: [[Discrepancy]] = [
-            excerpt.checkSagas(orders), excerpt.checkRefunds(orders, isPartitioned: false),
-            excerpt.checkReservations(orders), excerpt.checkMoney(orders), excerpt.checkCheckouts(orders),
+            excerpt.checkRefunds(orders), excerpt.checkReservations(orders), excerpt.checkMoney(orders),
+            excerpt.checkCheckouts(orders),
         ]
-        return Set(orders.keys).subtracting(checks.joined().map(\.recordID)).sorted()
+        return Set(orders.keys).subtracting(excerpt.sagas.map(\.id) + checks.joined().map(\.recordID)).sorted()
+    }
+}
+
+extension OrderRetention {
+    /// Declares the job of each partition, if the shop has a retention. A resharding interrupts it.
+    static func schedule(in app: ComponentContext, for service: OrderService) throws {
+        guard let period = try app.dependency(ShopSettings.dependency).retention else { return }
+        let retention = OrderRetention(
+            period: period, store: service.store, carts: service.carts, inventory: service.inventory,
+            payments: service.payments, clock: app.clock)
+        app.every(min(max(period / 10, .seconds(1)), .seconds(600)), "retention") { try await retention.pass() }
     }
 }

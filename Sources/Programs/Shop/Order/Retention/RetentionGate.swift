@@ -19,7 +19,6 @@ struct RetentionGate: Sendable {
     /// Runs a step, and repeats it with the generation that has stopped it, as long as the order has the expected status.
     ///
     /// The step must proceed only in that generation, which proves that nothing was removed since the status was read.
-    @inline(__always)
     func run<Outcome: GatedOutcome>(
         for orderID: String, expecting expected: Order.Status = .pending, _ step: (Int64?) async throws -> Outcome
     ) async throws -> Outcome {
