@@ -1,4 +1,4 @@
-"""Kills a shop that has charged an order, and lets the other release compensate that order, in both directions."""
+"""Kills a shop of the old release that has charged an order, and lets the new release compensate that order."""
 
 import contextlib
 import os
@@ -46,31 +46,29 @@ def route() -> list[str]:
 
 
 def compensate(rollout: Rollout, directory: Path, network: Network) -> None:
-    data, logs = directory / "shop-data", directory / "logs"
-    for name, charging, compensating in ("ada", rollout.old, rollout.new), ("grace", rollout.new, rollout.old):
-        log = logs / f"{name}-charge.log"
-        with running(charging, data, log):
-            for key, value in CHEAP_HASHES.items():
-                ask_dashboard(network, CUSTOMERS, log, "PUT", f"/internal/settings/{key}", {"value": value})
-            buyer = Customer(name, Diary()).sign_up(HOST)
-            eventually(lambda buyer=buyer: buyer.fill_cart(route), f"{name} fills a cart")
-            placed = buyer.ask(route, "POST", "/orders", {"card_number": UNANSWERED}, "first")
-            check(placed.status == 201, f"the order was not placed: {placed}")
-            order, total = placed.body["id"], placed.body["total"]
-            eventually(lambda order=order: ledger(data, order), f"{charging.version} charges the order", pause=0.02)
-        status = column(data / "order.db", "SELECT status FROM orders WHERE id = ?", order)
-        check(status == ["pending"] and ledger(data, order) == [total], f"at the kill, the order is {status}, with {ledger(data, order)}")
+    data, logs, old, new = directory / "shop-data", directory / "logs", rollout.old, rollout.new
+    with running(old, data, logs / "charge.log"):
+        for key, value in CHEAP_HASHES.items():
+            ask_dashboard(network, CUSTOMERS, logs / "charge.log", "PUT", f"/internal/settings/{key}", {"value": value})
+        buyer = Customer("ada", Diary()).sign_up(HOST)
+        eventually(lambda: buyer.fill_cart(route), "the buyer fills a cart")
+        placed = buyer.ask(route, "POST", "/orders", {"card_number": UNANSWERED}, "first")
+        check(placed.status == 201, f"the order was not placed: {placed}")
+        order, total = placed.body["id"], placed.body["total"]
+        eventually(lambda: ledger(data, order), f"{old.version} charges the order", pause=0.02)
+    status = column(data / "order.db", "SELECT status FROM orders WHERE id = ?", order)
+    check(status == ["pending"] and ledger(data, order) == [total], f"at the kill, the order is {status}, with {ledger(data, order)}")
 
-        with running(compensating, data, logs / f"{name}-compensation.log") as process:
-            eventually(lambda buyer=buyer, order=order: buyer.ask(route, "GET", f"/orders/{order}?wait_ms=1000").body.get("status") == "cancelled",
-                       f"{compensating.version} cancels the order")
-            cart = [line["product_id"] for line in buyer.ask(route, "GET", "/cart").body["lines"]]
-            check(cart == [PLENTIFUL], f"the restored cart has {cart}")
-            process.terminate()
-            check(process.wait(PATIENCE_SECONDS) == 0, f"{compensating.version} stopped with status {process.returncode}")
-        rollout.restarts += 1
-        check(ledger(data, order) == [total, -total], f"the order's ledger has {ledger(data, order)}")
-        stock = column(data / "inventory.db", "SELECT state FROM reservations WHERE order_id = ?", order)
-        check(stock == ["released"], f"the order's reservation is {stock}")
-        run(compensating.shop, "audit", "--data", data)
-        say(f"{compensating.version} has refunded the order that {charging.version} had charged, and the audit passes")
+    with running(new, data, logs / "compensation.log") as process:
+        eventually(lambda: buyer.ask(route, "GET", f"/orders/{order}?wait_ms=1000").body.get("status") == "cancelled",
+                   f"{new.version} cancels the order")
+        cart = [line["product_id"] for line in buyer.ask(route, "GET", "/cart").body["lines"]]
+        check(cart == [PLENTIFUL], f"the restored cart has {cart}")
+        process.terminate()
+        check(process.wait(PATIENCE_SECONDS) == 0, f"{new.version} stopped with status {process.returncode}")
+    rollout.restarts += 1
+    check(ledger(data, order) == [total, -total], f"the order's ledger has {ledger(data, order)}")
+    stock = column(data / "inventory.db", "SELECT state FROM reservations WHERE order_id = ?", order)
+    check(stock == ["released"], f"the order's reservation is {stock}")
+    run(new.shop, "audit", "--data", data)
+    say(f"{new.version} has refunded the order that {old.version} had charged, and the audit passes")

@@ -12,7 +12,7 @@ from sites import run
 from support import PATIENCE_SECONDS, Failure, eventually
 
 URL: str = f"postgres://postgres@{HOST}:5432/postgres"
-# Each of the shop's 18 processes has a pool for each of its databases.
+# Each of the shop's 12 processes has a pool for each of its databases.
 MAX_CONNECTIONS: int = 500
 SHUTDOWN_SIGNALS: dict[str, signal.Signals] = {"fast": signal.SIGINT, "immediate": signal.SIGQUIT}
 # Longer than the leases of instances and the claims of sagas.

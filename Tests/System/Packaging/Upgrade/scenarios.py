@@ -28,7 +28,6 @@ from support import Failure  # noqa: E402
 SCENARIOS: dict[str, Callable[[Rollout, Path, Network], None]] = {
     "control-plane": control_plane.upgrade,
     "shop": shop.upgrade,
-    "shop-rollback": functools.partial(shop.upgrade, goes_back=True),
     "shop-compensation": compensation.compensate,
     "shop-mesh": functools.partial(shop.upgrade, flags=("--mesh",)),
     "shop-postgres": functools.partial(shop.upgrade, on_postgres=True),

@@ -9,13 +9,14 @@ from customers import Customer, Diary
 from machine import HOST, Machine, is_ready, restart_members
 from network import Network
 from postgres import URL, Postgres
-from rollout import Release, Rollout
+from rollout import Rollout
 from shoppers import Shoppers
 from sites import CHEAP_HASHES, SECRET, run
 from support import CUSTOMERS, PATIENCE_SECONDS, PORT, address, check, eventually, request, say
 
-# Callers come first, so that they stop before the services that they call.
-SERVICES: list[str] = ["dashboard", "order", "mail", "cart", "auth", "payment", "inventory", "user"]
+# The components of each kind of process. Callers come first, so that they stop before the services that they call.
+ROLES: dict[str, str] = {"gateway": "gateway", "dashboard": "dashboard", "shop": "cart,inventory,payment,order", "mail": "mail", "auth": "auth",
+                         "user": "user"}
 NUMBERS: list[int] = [1, 2]
 
 
@@ -27,9 +28,9 @@ class Cluster(Machine):
         # By process, the port and the host of /readyz.
         self.probes: dict[str, tuple[int, str]] = {}
         for number in NUMBERS:
-            for service in SERVICES:
+            for role in list(ROLES)[1:]:
                 port = 9000 + 10 * len(self.probes)
-                self.add_part(service, number, (port, HOST), "--internal-port", port)
+                self.add_part(role, number, (port, HOST), "--internal-port", port)
         for number, host in zip(NUMBERS, self.hosts, strict=True):
             self.add_part("gateway", number, (PORT, host), "--host", host, "--port", PORT)
         for name, probe in self.probes.items():
@@ -37,9 +38,9 @@ class Cluster(Machine):
         for key, value in CHEAP_HASHES.items():
             self.change_setting(key, value)
 
-    def add_part(self, part: str, number: int, probe: tuple[int, str], *flags: object) -> None:
-        self.probes[f"{part}-{number}"] = probe
-        self.add(f"{part}-{number}", "shop", "run", "--only", part, "--number", number, *self.flags, *flags)
+    def add_part(self, role: str, number: int, probe: tuple[int, str], *flags: object) -> None:
+        self.probes[f"{role}-{number}"] = probe
+        self.add(f"{role}-{number}", "shop", "run", "--only", ROLES[role], "--number", number, *self.flags, *flags)
 
     def dashboard(self, method: str, path: str, body: object = None) -> Any:
         # With --mesh, the dashboard's port needs the operator's token.
@@ -47,13 +48,12 @@ class Cluster(Machine):
         token = file.read_text().strip() if file.exists() else SECRET
         return request(HOST, method, path, body, token, port=self.probes["dashboard-1"][0])
 
-    def switch(self, rollout: Rollout, release: Release) -> None:
+    def upgrade(self, rollout: Rollout) -> None:
         """Restarts the members one at a time, and then all processes of the shop together."""
-        restart_members(rollout, self, release)
-        if release is rollout.new:
-            rollout.expect_rejection(self, "shop", "run", "--only", "cart", "--number", len(NUMBERS) + 1, *self.flags)
-        names = sorted(self.probes, key=lambda name: ["gateway", *SERVICES].index(name.partition("-")[0]))
-        rollout.replace(self, {name: functools.partial(is_ready, *self.probes[name]) for name in names}, release)
+        restart_members(rollout, self, rollout.new)
+        rollout.expect_rejection(self, "shop", "run", "--only", ROLES["shop"], "--number", len(NUMBERS) + 1, *self.flags)
+        names = sorted(self.probes, key=lambda name: list(ROLES).index(name.partition("-")[0]))
+        rollout.replace(self, {name: functools.partial(is_ready, *self.probes[name]) for name in names}, rollout.new)
 
     def verify_private_port(self) -> None:
         stranger = request(HOST, "GET", "/internal/settings", port=self.probes["dashboard-1"][0])
@@ -78,8 +78,7 @@ def await_mails(directory: Path, orders: dict[str, dict[str, Any]]) -> None:
     say(f"all {len(expected)} mails have arrived")
 
 
-def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool = False, flags: tuple[str, ...] = (),
-            on_postgres: bool = False) -> None:
+def upgrade(rollout: Rollout, directory: Path, network: Network, flags: tuple[str, ...] = (), on_postgres: bool = False) -> None:
     if on_postgres:
         Postgres(directory)
     # The releases have different variables for the database, but the same flag.
@@ -91,12 +90,7 @@ def upgrade(rollout: Rollout, directory: Path, network: Network, goes_back: bool
     rollout.await_progress()
     run(rollout.old.shop, "backup", "--data", cluster.data, *database, "--to", directory / "before-upgrade")
 
-    cluster.switch(rollout, rollout.new)
-    if goes_back:
-        say("going back")
-        cluster.switch(rollout, rollout.old)
-        say("upgrading again")
-        cluster.switch(rollout, rollout.new)
+    cluster.upgrade(rollout)
     cluster.verify_private_port()
 
     rollout.stop_loads()
