@@ -39,7 +39,7 @@ help:
 	@echo 'Run:'
 	@echo '  install             build and install apus, for `apus new` and `apus dev`;  PREFIX=~/.local CONFIGURATION=debug'
 	@echo '  run                 build and start the order platform;  PORT=8080 CONSOLE=auto DATA=shop-data CONFIGURATION=debug'
-	@echo '  run-cluster         the same as 21 processes, with three control-plane nodes;  PORT=8080 (and 8081) DATA=shop-cluster-data'
+	@echo '  run-cluster         the same as 13 processes, with three control-plane nodes;  PORT=8080 (and 8081) DATA=shop-cluster-data'
 	@echo '  flash-sale          10,000 buyers for 100 units, with a page to watch;  PORT=8080'
 	@echo '  package             build a Debian package and an archive of apus and shop, in dist/'
 	@echo 'Check a change:'

@@ -80,23 +80,21 @@ def statements(url, arguments):
 def shop(new_database, arguments):
     program, apus = arguments.shop or orders.build_now(), arguments.apus or orders.build_now("apus")
 
-    def with_control_plane(count):
+    def with_control_plane():
         plane, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
-        flags = [["--endpoints", plane], ["--endpoints", plane, "--number", "2", "--only", "user,auth,cart,inventory,payment,order"]]
         with tempfile.TemporaryDirectory() as data, subprocess.Popen(
             [apus, "server", "--data-dir", data, "--listen-client-urls", plane, "--advertise-client-urls", plane, "--listen-peer-urls", peer],
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
         ) as node:
             try:
-                return orders.measure(program, arguments, new_database(), flags[:count])
+                return orders.measure(program, arguments, new_database(), ["--endpoints", plane])
             finally:
                 node.terminate()
 
     sides = {
         "SQLite": lambda: orders.measure(program, arguments),
         "PostgreSQL": lambda: orders.measure(program, arguments, new_database()),
-        "PostgreSQL and a control plane": lambda: with_control_plane(1),
-        "the same, with each service also in a second process": lambda: with_control_plane(2),
+        "PostgreSQL and a control plane": with_control_plane,
     }
     rates = medians(sides.values(), arguments.rounds)
     print("\n| `shop run` on | orders /s | ratio |\n| --- | --- | --- |")

@@ -89,7 +89,7 @@ def fill(program: Path, shop: Shop, size: int, buyers: int) -> dict[str, Figure]
                 records.append(count(shop, "inventory.db", "reservations"))
         finally:
             bench.terminate()
-    wait_for("the end of all orders", lambda: count(shop, "order.db", "apus_sagas WHERE ended_at_ms IS NULL") == 0)
+    wait_for("the end of all orders", lambda: count(shop, "order.db", "orders WHERE status = 'pending'") == 0)
     first: int = len(memory) * 2 // 3
     return {
         "memory under load, MiB": Figure(statistics.median(memory[first:]), 8),

@@ -39,7 +39,7 @@ USER = [
     ("JSON: parsing and writing", r"JSON|codingContainer|Coding"),
     ("cryptography", r"Crypto"),
     ("SQL: queries, rows and queues", r"ApusSQL|GRDB"),
-    ("HTTP: gateway, parsing, routing", r"ApusGateway|ApusHTTP|ApusHosting|Hummingbird|HTTPTypes|NIO|ApusTraffic"),
+    ("HTTP: parsing and routing", r"ApusGateway|ApusHTTP|ApusHosting|Hummingbird|HTTPTypes|NIO|ApusTraffic"),
     ("calls between services, policies, metrics", r"ApusRPC|ApusResilience|ApusPlacement|ApusObservability|Metrics|ApusChannels|ApusCoordination"),
     ("sagas, messages, and the shop's own code", r"ApusTransactions|ApusMessaging|ApusSecurity|4shop"),
     ("strings, collections and the rest", r""),
@@ -64,8 +64,7 @@ def step(frames):
 
 
 def thread(name):
-    kinds = [("NIO-ELT", "gateway"), ("NIO-", "event loops")]
-    return next((kind for start, kind in kinds if name.startswith(start)), "tasks")
+    return "event loops" if name.startswith("NIO-") else "tasks"
 
 
 def counters(shop):

@@ -3,8 +3,8 @@
 
 usage: Benchmarks/Programs/orders/run.py [--seconds N] [--rounds N] [--buyers N] [--now PROGRAM] [--only PART]
 
-Each round starts `shop run` on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop, gateway
-included. Each figure is the median of the rounds. orderspeers.py compares the shop's rate and latency with those of its peers.
+Each round starts `shop run` on a new folder, and ends with `shop audit`. CPU is user and system time of the whole shop.
+Each figure is the median of the rounds. orderspeers.py compares the shop's rate and latency with those of its peers.
 """
 
 import argparse
@@ -28,6 +28,8 @@ sys.path.append(os.path.join(os.path.dirname(__file__), "../.."))
 from Support.programs import HERE, build_swift, cpu_seconds, free_port
 
 RAMP_SECONDS = 2
+# The interval of the live auditor.
+AUDIT_SECONDS: int = 5
 # Enough to fill the batches, so that the shop reaches its highest rate.
 CAPACITY_BUYERS = 512
 RESTOCK = "UPDATE products SET initial = initial + 100000000, available = available + 100000000"
@@ -66,23 +68,19 @@ def change(shop, setting, value):
 
 
 @contextlib.contextmanager
-def running(program, server=None, more=(), variables=None):
+def running(program, server=None, flags=(), variables=None):
     """A shop with cheap sign-ups and endless stock, audited at its end.
 
-    `server` is the URL of an empty PostgreSQL database; `more` has the flags of each of several processes.
+    `server` is the URL of an empty PostgreSQL database; `flags` are added to `shop run`.
     """
     with tempfile.TemporaryDirectory() as data:
         place = ["--data", data] + (["--database", server] if server else [])
         environment = {**os.environ, "APUS_METRICS_TOKEN": METRICS_TOKEN, "APUS_SECRET": SECRET, **(variables or {})}
         with contextlib.ExitStack() as stack:
-            def start(*flags):
-                process = stack.enter_context(subprocess.Popen([program, "run", *place, *flags], stdout=subprocess.PIPE, text=True,
-                                                               env=environment))
-                stack.callback(process.terminate)
-                return process
-
             port, opening = free_port(), ""
-            process = start("--port", str(port), *(more[0] if more else ()))
+            process = stack.enter_context(subprocess.Popen([program, "run", *place, "--port", str(port), *flags], stdout=subprocess.PIPE,
+                                                           text=True, env=environment))
+            stack.callback(process.terminate)
             for line in process.stdout:
                 opening += line
                 if "The shop is open" in line:
@@ -96,8 +94,6 @@ def running(program, server=None, more=(), variables=None):
             else:
                 with contextlib.closing(sqlite3.connect(os.path.join(data, "inventory.db"))) as database, database:
                     database.execute(RESTOCK)
-            for flags in more[1:]:
-                start(*flags).stdout.readline()
             yield shop
         subprocess.run([program, "audit", *place], check=True, stdout=subprocess.DEVNULL)
 
@@ -124,9 +120,9 @@ def accepted(shop):
         return database.execute("SELECT COALESCE(MAX(rowid), 0) FROM orders").fetchone()[0]
 
 
-def measure(program, arguments, server=None, more=(), variables=None):
+def measure(program, arguments, server=None, flags=(), variables=None):
     """Returns the confirmed orders a second."""
-    with running(program, server, more, variables) as shop:
+    with running(program, server, flags, variables) as shop:
         with load(program, shop, "--buyers", arguments.buyers, "--seconds", arguments.seconds) as process:
             pass
     return process.report["measured"]["confirmed"]["per_second"]
@@ -152,16 +148,16 @@ def overload(now, arguments):
 
 
 def auditor(now, arguments):
-    """The auditor is on for every other half second, and then catches up: so half the difference is its cost."""
+    """The auditor is on for every other one of its rounds, and then catches up: so half the difference is its cost."""
     pairs = []
-    with running(now) as shop, load(now, shop, "--seconds", 8 * arguments.seconds):
+    with running(now) as shop, load(now, shop, "--seconds", 4 * AUDIT_SECONDS * arguments.seconds + 1):
         time.sleep(RAMP_SECONDS)
-        for _ in range(7 * arguments.seconds):
+        for _ in range(2 * arguments.seconds):
             pair = []
             for is_on in (False, True):
                 change(shop, "order/auditing", is_on)
                 first, start = accepted(shop), time.monotonic()
-                time.sleep(0.5)
+                time.sleep(AUDIT_SECONDS)
                 pair.append((accepted(shop) - first) / (time.monotonic() - start))
             pairs.append(pair)
     costs = [100 * (off - on) / (off + on) for off, on in pairs]

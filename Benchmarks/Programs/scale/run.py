@@ -168,9 +168,9 @@ class Benchmark:
                 Target(f"{title}: under 1% of calls cross partitions", f"{remote:.2%}", remote < 0.01)]
 
     def run_uncapped(self, partitions: int, buyers: int) -> Figures:
-        """Arranges the processes as Data/sql/run.py does. With 0 partitions, one process runs without a control plane."""
+        """With 0 for `partitions`, the one partition is in a process without a control plane."""
         with scaled_shop(self.programs, 1) as shop:
-            shop.start(f"{SERVICES},mail,{FRONT}", is_partitioned=partitions > 0)
+            shop.start(f"{SERVICES},mail,{FRONT}", has_control_plane=partitions > 0)
             if partitions == 2:
                 shop.start(SERVICES)
                 shop.command("reshard", "--to", "2")
@@ -187,8 +187,8 @@ class Benchmark:
             plain, one, two = (row["rate"] for row in results)
             rows.append([str(buyers), f"{plain:,.0f}", f"{one:,.0f}", f"{two:,.0f}", f"{two / plain:.2f}", f"{two / one:.2f}"])
             targets.append(Target(f"Uncapped, {buyers} buyers: two processes reach 0.85 of one", f"{two / plain:.2f}", two / plain >= 0.85))
-        print_table("Uncapped: orders /s", ["buyers", "unpartitioned", "one partition", "two processes and partitions",
-                                            "ratio to unpartitioned", "to one partition"], rows)
+        print_table("Uncapped: orders /s", ["buyers", "alone", "with a control plane", "two processes and partitions",
+                                            "ratio to the first", "to the second"], rows)
         return targets
 
     def run_reshard(self, pace: list[str]) -> Figures:

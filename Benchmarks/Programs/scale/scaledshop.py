@@ -64,11 +64,11 @@ class ScaledShop:
     def log(self, number: int) -> str:
         return (self.directory / f"{number}.log").read_text(errors="replace")
 
-    def start(self, parts: str, is_partitioned: bool = True) -> int:
+    def start(self, parts: str, has_control_plane: bool = True) -> int:
         """Starts the next process, and returns its process ID when it is ready."""
         number = len(self.processes) + 1
         command = [self.program, "run", *self.data_flags(number), "--number", str(number), "--only", parts,
-                   "--port", str(self.port), *(["--partitioned", "--endpoints", self.endpoint] if is_partitioned else [])]
+                   "--port", str(self.port), *(["--endpoints", self.endpoint] if has_control_plane else [])]
         with open(self.directory / f"{number}.log", "wb") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, env=ENVIRONMENT)
         self.processes[number] = process

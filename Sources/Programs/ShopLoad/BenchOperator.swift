@@ -1,3 +1,4 @@
+import ApusApp
 import ApusChannels
 import ApusRPC
 
@@ -11,8 +12,10 @@ struct BenchOperator: Sendable {
         let orders: Orders?
     }
 
-    /// The interval between two rounds of the shop's auditor.
-    private static let auditInterval: Duration = .milliseconds(200)
+    /// The shop's auditor runs every five seconds, and leaves out the orders of the last 400 ms.
+    private static let secondRoundMilliseconds: Int64 = 5_400
+    private static let pollInterval: Duration = .milliseconds(500)
+    private static let maxPolls: Int = 40
 
     let client: BenchClient
     let secret: String
@@ -28,16 +31,14 @@ struct BenchOperator: Sendable {
         _ = try await call("PUT", "/internal/stock/\(product)", #"{"available":\#(available)}"#, NoContent.self)
     }
 
-    /// Returns the auditor's status once it has caught up, or nil if it is not running.
+    /// Returns the auditor's status once it has checked all earlier orders twice, as a breach needs; nil if it is not running.
     func audit() async throws -> BenchAudit? {
-        var seen: Set<Int> = []
-        for _ in 0..<50 {
-            if let audit = try await call("GET", "/internal/sale", "", SaleStatus.self).orders?.audit {
-                guard audit.checkedAt != nil else { return nil }
-                seen.insert(audit.rounds)
-                if seen.count > 4 { return audit }
-            }
-            try await TimeSource.continuous.sleep(for: Self.auditInterval)
+        // The dashboard is on this machine, so both have the same clock.
+        let due: Int64 = WallClock.system.milliseconds + Self.secondRoundMilliseconds
+        for _ in 0..<Self.maxPolls {
+            let audit: BenchAudit? = try await call("GET", "/internal/sale", "", SaleStatus.self).orders?.audit
+            if let checkedAt = audit?.checkedAt, checkedAt >= due { return audit }
+            try await TimeSource.continuous.sleep(for: Self.pollInterval)
         }
         return nil
     }

@@ -28,7 +28,7 @@ public struct LoadCommand: AsyncParsableCommand {
 
     @OptionGroup var plan: BenchPlan
 
-    @Option(help: .init("The gateway of a running shop; may be repeated.", valueName: "http://host:port"))
+    @Option(help: .init("The public address of a running shop; may be repeated.", valueName: "http://host:port"))
     var url: [String] = []
 
     @Option(

@@ -25,14 +25,14 @@ import Testing
             let all = try await ask("trace", "--text", order)
             for id in Set(all.matches(of: /[0-9a-f]{32}/).map { String($0.0) }) {
                 trace = try await ask("trace", id)
-                if trace.contains("payment: ") && trace.contains("gateway: ") { return true }
+                if trace.contains("payment: ") && trace.contains("shop: ") { return true }
             }
             return false
         }
-        #expect(trace.contains("order: POST /orders"))
+        #expect(trace.contains("shop: POST /orders"))
         try await eventually { try await ask("top").contains(/order +payment/) }
         let top = try await ask("top")
-        #expect(top.contains(/order +POST \/orders/) && top.contains(/gateway +order/) && !top.contains("apus-console"))
+        #expect(top.contains(/shop +POST \/orders/) && top.contains(/shop +order/) && !top.contains("apus-console"))
 
         // At the default log level, a declined order is logged and a successful one is not.
         try await ForeignProgram([

@@ -74,7 +74,7 @@ def units(root, net, there):
     order(net, "the units of control plane, services and gateway")
     fed = set(show("WatchdogTimestampMonotonic", *every))
     eventually(lambda: fed.isdisjoint(show("WatchdogTimestampMonotonic", *every)), "the watchdogs being fed")
-    check(show("NRestarts", *every) == ["0"] * 10, "all ten feed their watchdogs, and none was restarted")
+    check(show("NRestarts", *every) == ["0"] * 7, "all seven feed their watchdogs, and none was restarted")
 
     processes = set(show("MainPID", *every))
     run(*there, "dpkg", "--install", "/apus.deb")

@@ -79,7 +79,7 @@ def reloading(browser, *phrases):
 
 def slow_the_bank(browser):
     browser.open(URL)
-    browser.sees("gateway → order", "order → payment")
+    browser.sees("shop → order", "order → payment")
     if os.environ.get("APUS_SCREENSHOTS"):
         time.sleep(100)  # so that the charts have a before
     browser.click("Settings")

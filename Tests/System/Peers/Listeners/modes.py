@@ -173,8 +173,8 @@ def shop_in_the_mesh_with_shared_carts(machine):
 
 
 @mode
-def shop_with_partitions(machine):
-    machine.start(f"shop run --partitioned --host {OUTSIDE} --internal-host {OUTSIDE}", "Ctrl-C")
+def shop_beyond_the_loopback(machine):
+    machine.start(f"shop run --host {OUTSIDE} --internal-host {OUTSIDE}", "Ctrl-C")
     machine.expect(PUBLIC, has_private_ports=True)
 
 

@@ -33,7 +33,7 @@ def sql(database: str, statement: str, *values: str) -> list[Any]:
 
 def wait_for(saga: str, condition: str) -> None:
     def check_condition() -> None:
-        assert sql("order", f"SELECT 1 FROM apus_sagas WHERE id = ? AND {condition}", saga), condition
+        assert sql("order", f"SELECT 1 FROM apus_sagas WHERE id LIKE '%/order/' || ? AND {condition}", saga), condition
     eventually(check_condition)
 
 
@@ -54,7 +54,7 @@ def place_orders() -> tuple[str, str]:
     sql("inventory", "CREATE TRIGGER broken BEFORE UPDATE ON reservations BEGIN SELECT RAISE(ABORT, 'broken'); END")
     stuck: str = order("4242424242424242")
     wait_for(stuck, "steps LIKE '%failedAttempts%'")
-    sql("order", "UPDATE apus_sagas SET state = 'x' || state WHERE id = ?", stuck)
+    sql("order", "UPDATE apus_sagas SET state = 'x' || state WHERE id LIKE '%/order/' || ?", stuck)
     wait_for(stuck, "phase = 'stuck'")
     return declined, stuck
 
@@ -74,7 +74,7 @@ def repair(window: Window, stuck: str) -> None:
     window.browser.click(stuck)
     window.check("stuck", "Status parked", "cannot decode the stored state", "failed confirm")
     sql("inventory", "DROP TRIGGER broken")
-    sql("order", "UPDATE apus_sagas SET state = substr(state, 2) WHERE id = ?", stuck)
+    sql("order", "UPDATE apus_sagas SET state = substr(state, 2) WHERE id LIKE '%/order/' || ?", stuck)
     window.browser.click("Retry now")
     window.check("retry", "The next attempt starts now")
     form: str = window.browser.evaluate("location.pathname + location.search")

@@ -19,7 +19,9 @@ struct ShopClusterTests {
         var variables = AppVariables(["APUS_DATA": directory.path, "APUS_PORT": "0"].merging(given) { $1 })
         ClusterDefaults().adjust(&variables)
         let plan = try await variables.apply { try await LocalCluster.plan(of: Shop.self) }
-        return try await LocalCluster(plan, as: .shop, apus: "/bin/sh", hasMesh: false)
+        var cluster = try await LocalCluster(plan, as: .shop, apus: "/bin/sh", hasMesh: false)
+        cluster.isPartitioned = true
+        return cluster
     }
 
     /// Returns the plan that a process of the cluster derives from its command line.
@@ -33,14 +35,12 @@ struct ShopClusterTests {
     @Test func `each process has its name, its port and the nodes, whatever the variables of a single one say`()
         async throws
     {
-        var cluster = try await cluster(["APUS_COMPONENTS": "user", "SHOP_NUMBER": "7", "APUS_CONSOLE_PORT": "0"])
-        #expect(cluster.roles.map(\.name) == ShopPart.allCases.map(\.rawValue))
+        let cluster = try await cluster(["APUS_COMPONENTS": "user", "SHOP_NUMBER": "7", "APUS_CONSOLE_PORT": "0"])
         let gateway = try await plan(of: ("gateway", ["gateway"]), in: cluster)
         #expect(gateway.runtime.instances.map(\.id) == ["gateway-2"] && gateway.port.port == cluster.gatewayPorts[1])
         #expect(gateway.runtime.controlPlane?.endpoints == cluster.nodes?.nodes.map(\.url))
         #expect(gateway.runtime.directories == [], "only the cluster has the console")
 
-        cluster.isPartitioned = true
         #expect(cluster.roles.map(\.name) == ["user", "auth", "dashboard", "shop"])
         let owner = try await plan(of: cluster.roles[3], in: cluster)
         #expect(owner.runtime.instances.map(\.id) == ["cart-2", "inventory-2", "payment-2", "mail-2", "order-2"])
@@ -53,13 +53,14 @@ struct ShopClusterTests {
             "SHOP_CARTS": "crdt", "SHOP_CART_LISTEN": "[::1]:7400", "APUS_ZONES": "east,west", "APUS_MESH": "1",
         ])
         #expect(cluster.nodes == nil)
-        let command = cluster.command(of: cluster.roles[2], 2)
-        #expect(command.arguments == ["run", "cart"] && command.environment["ETCD_NAME"] == nil)
-        let cart = try await plan(of: cluster.roles[2], in: cluster)
+        let command = cluster.command(of: cluster.roles[3], 2)
+        #expect(command.arguments == ["run", "mail", "cart", "inventory", "payment", "order"])
+        #expect(command.environment["ETCD_NAME"] == nil)
+        let cart = try await plan(of: cluster.roles[3], in: cluster)
         #expect(cart.runtime.broker == url && cart.runtime.controlPlane?.user?.password == "a:secret")
         #expect(cart.runtime.host.zone == "west")
-        let address = try ShopSettings(cart.variables).carts?.address(of: cart.runtime.instances[0])
-        #expect(address?.description == "[::1]:7401")
+        #expect(try ShopSettings(cart.variables).carts?.listen?.description == "[::1]:7400")
+        #expect(cart.runtime.instances[0].number == 2, "which takes the next port")
     }
 
     @Test func `its services stay on the loopback, and it chooses their zones itself`() {
@@ -81,16 +82,16 @@ struct ShopClusterTests {
 
     @Test func `an instance that is drained is still probed`() async throws {
         let store = EmbeddedStore(time: ManualTime().source, logger: .silent)
-        var instance = ServiceInstance(service: "cart", id: "cart-2", host: "127.0.0.1", port: 7)
+        var instance = ServiceInstance(service: "user-public", id: "user-public-2", host: "127.0.0.1", port: 7)
         instance.isDraining = true
         try await ServiceRegistry(store: store, logger: .silent).register(instance)
         let registry = ServiceDirectory(store: store, logger: .silent)
-        let cart = try #require(try await cluster().servicePlans(registry: registry).first { $0.name == "cart" })
+        let user = try #require(try await cluster().servicePlans(registry: registry).first { $0.name == "user" })
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
             group.addTask { try await registry.run() }
             try await registry.waitUntilReady()
-            #expect(try cart.instance(2).address() == "127.0.0.1:7")
+            #expect(try user.instance(2).address() == "127.0.0.1:7")
         }
     }
 }

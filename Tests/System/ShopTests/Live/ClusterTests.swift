@@ -29,10 +29,11 @@ extension LiveTests {
                         try await cluster.kill(nodes[(leader + index) % nodes.count].name)
                     }
                 }
-                let names = (ShopPart.allCases.map(\.rawValue) + ["gateway"]).flatMap {
+                let others = ["user", "auth", "dashboard", "gateway"].flatMap {
                     ["\($0)-1", "\($0)-2"].prefix(Search.count(1, of: 2))
                 }
-                for name in names where name != "dashboard-2" {
+                // If the first does not own the partition, the second does.
+                for name in ["shop-1", "shop-2"] + others where name != "dashboard-2" {
                     // The stock is so low that orders compete for it during each kill.
                     _ = try await Customer.retrying {
                         try await Customer.call(
@@ -47,18 +48,18 @@ extension LiveTests {
                 try await Customer.call(.shared, .GET, "\(cluster.gatewayURLs[0])/sale").text.contains(
                     "Reconciliation passed")
             }
-            for name in ["order-1", "order-2"] {
+            for name in ["shop-1", "shop-2"] {
                 #expect(try !cluster.log(of: name).contains("reconciliation failed"))
             }
             try await Mails.check(in: cluster.data)
-            try await theOperatorReachesEveryProcess(cluster)
+            try await checkLiveSetting(cluster)
             #expect(try await cluster.end(SIGINT) == 0, "\(cluster.log)")
             try await checkEnd(of: cluster)
         }
 
         /// Uses external servers, and also checks that no process is left when the supervisor itself is killed.
         @Test(.timeLimit(.minutes(5)))
-        func `it runs on etcd and PostgreSQL, and a sale outlasts the death of orders, stock and database`()
+        func `it runs on etcd and PostgreSQL, and a sale outlasts the death of owner and database`()
             async throws
         {
             let etcd = try await EtcdServer(.etcd(), count: 3)
@@ -77,7 +78,7 @@ extension LiveTests {
                 }
                 try await server.kill()
                 try await server.start()
-                for member in ["payment-2", "gateway-1"] {
+                for member in ["shop-2", "gateway-1"] {
                     try await record.waitForResponses(10)
                     try await cluster.kill(member)
                 }
@@ -93,51 +94,50 @@ extension LiveTests {
             let cluster = try await LiveCluster(arguments: ["--chaos"])
             let (supervisor, timeout) = (SupervisorClient(folder: cluster.data), Duration.seconds(120))
             try await load(cluster, "cluster under an operator") { record in
-                for count in [3, 1] {
-                    try await supervisor.scale("order", to: count)
-                    #expect(try await supervisor.settled("order", within: timeout).instances.count == count)
+                for (name, count) in [("shop", 3), ("shop", 2), ("user", 1)] {
+                    try await supervisor.scale(name, to: count)
+                    #expect(try await supervisor.settled(name, within: timeout).instances.count == count)
                     try await record.waitForResponses(10)
                 }
-                for name in ["payment", "gateway"] {
+                for name in ["shop", "gateway"] {
                     let paused = try cluster.process(of: "\(name)-1")
                     kill(paused, SIGSTOP)
                     try await supervisor.restart(instance: "\(name)-1", force: name == "gateway")
                     #expect(try await supervisor.settled(name, within: timeout).instances[0].process != paused)
                 }
-                let probe = Probe.http(try #require(cluster.url(of: "inventory-1")) + "/livez")
+                // The other process owns the partition now.
+                let probe = Probe.http(try #require(cluster.url(of: "shop-2")) + "/livez")
                 for fault in [ChaosFault.cut(.inbound), .cut(.outbound), .delay(.seconds(1))] {
-                    try await supervisor.withFault(fault, on: ["inventory-1"], for: timeout) {
+                    try await supervisor.withFault(fault, on: ["shop-2"], for: timeout) {
                         #expect(await probe.failure(within: .milliseconds(500)) != nil, "\(fault)")
                     }
                     #expect(await probe.failure(within: timeout) == nil, "\(fault)")
                 }
             }
-            #expect(try await supervisor.service("inventory").instances.map(\.restarts) == [0, 0])
+            #expect(try await supervisor.service("shop").instances[1].restarts == 0)
             #expect(try await cluster.end(SIGINT) == 0, "\(cluster.log)")
             try await checkEnd(of: cluster)
         }
 
-        /// Kills an order service and an inventory together, and then PostgreSQL, while orders compete for a few units.
+        /// Kills both possible owners of the partition, and PostgreSQL with them, while orders compete for a few units.
         private static func killDuringSale(_ cluster: LiveCluster, _ server: PostgresServer, _ record: Record)
             async throws
         {
             let page = try #require(cluster.url(of: "dashboard-1"))
-            for round in 0..<Search.count(1, of: 4) {
+            for _ in 0..<Search.count(1, of: 4) {
                 _ = try await Customer.retrying {
                     try await Customer.call(
                         .shared, .PUT, "\(page)/internal/stock/first-light-print", body: ["available": 3])
                 }
                 // Wait until a reservation is between its try and its confirm or cancel.
                 try await eventually {
-                    try await server.sql(
-                        "SELECT COUNT(*) FROM shop_inventory.reservations WHERE state = 'held' AND expires_at IS NULL")
-                        != "0"
+                    try await server.sql("SELECT COUNT(*) FROM shop_inventory.reservations WHERE state = 'held'") != "0"
                 }
-                async let order: Void = cluster.kill("order-\(1 + round % 2)")
-                async let inventory: Void = cluster.kill("inventory-\(1 + round / 2 % 2)")
+                async let first: Void = cluster.kill("shop-1")
+                async let second: Void = cluster.kill("shop-2")
                 try await server.kill()
                 try await server.start()
-                _ = try await (order, inventory)
+                _ = try await (first, second)
                 try await record.waitForResponses(10)
             }
         }
@@ -180,19 +180,15 @@ extension LiveTests {
             try await client.shutdown()
         }
 
-        /// Checks that a setting changed on the dashboard takes effect in the other processes.
-        private func theOperatorReachesEveryProcess(_ cluster: LiveCluster) async throws {
+        /// Checks that a setting changed on the dashboard takes effect in another process.
+        private func checkLiveSetting(_ cluster: LiveCluster) async throws {
             let page = try #require(try cluster.log(of: "dashboard-2").matches(of: /dashboard-2 +(http\S+)/).last?.1)
             let admin = Operator(client: HTTPClient.shared, url: "\(page)/internal/settings")
             let customer = try await Customer(
                 "late", client: HTTPClient.shared, gateways: GatewayPool(cluster.gatewayURLs))
             #expect(try await admin.set("order", "accepting", to: .bool(false)).status == 200)
-            // Several requests are needed to reach both order services, because the gateway picks one at random.
-            for _ in 0..<6 {
-                try await eventually {
-                    try await customer.order(card: TestCard.approves.rawValue, key: "late").text.contains(
-                        "order.accepting")
-                }
+            try await eventually {
+                try await customer.order(card: TestCard.approves.rawValue, key: "late").text.contains("order.accepting")
             }
             #expect(try await admin.reset("order", "accepting").status == 200)
         }

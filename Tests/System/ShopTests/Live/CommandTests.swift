@@ -10,7 +10,7 @@ extension LiveTests {
     /// Tests that commands report each error with one line that names it, and with the right exit status.
     @Suite(.tags(.system)) struct CommandTests {
         @Test(.timeLimit(.minutes(2)))
-        func `shops and audits reject a data directory that is in use`() async throws {
+        func `a data directory has one shop, and the audit names what is wrong with it`() async throws {
             let shop = try await LiveShop()
             try await shop.start()
             let second = try await LiveShop.run(["run", "--port", "0", "--data", shop.data])
@@ -18,9 +18,7 @@ extension LiveTests {
             #expect(second.output.hasPrefix("shop: another shop is using the data directory \(shop.data)"))
             #expect(second.output.contains("--data"))
             let early = try await shop.audit()
-            #expect(early.status == 2)
-            #expect(early.output.contains("a shop is running on \(shop.data)/ (process "), "\(early.output)")
-            #expect(early.output.contains("stop it first"))
+            #expect(early.status == 0 && early.output.contains("The shop is running"), "\(early.output)")
 
             let taken = try await LiveShop.run(["run", "--port", String(shop.port), "--data", shop.data + "-2"])
             #expect(taken.status == 1)

@@ -9,6 +9,8 @@ import Testing
 extension LiveTests {
     /// Processes that share nothing but PostgreSQL, a control plane, and a copy of the keys.
     @Suite(.tags(.root)) struct HostsTests {
+        private static let partitioned = "cart,inventory,payment,order"
+
         private let shop: String
         private let directory: TemporaryDirectory
 
@@ -31,22 +33,22 @@ extension LiveTests {
                     plane,
                     "--advertise-client-urls", plane,
                 ])
-            // Neither host has all services, so each order crosses the network.
+            // Neither host has all services, and only one owns the partition, so orders cross the network.
             func command(_ number: Int, _ parts: String) -> [String] {
                 hosts[number - 1].entrance + [
-                    shop, "run", "--only", "gateway,order,payment,\(parts)", "--data",
+                    shop, "run", "--only", "gateway,\(Self.partitioned),\(parts)", "--data",
                     directory.file("\(number)"),
                     "--host", "10.98.0.\(number)", "--internal-host", "10.98.0.\(number)", "--endpoints", plane,
                     "--database", server.url(),
                 ]
             }
-            let first = try BackgroundProgram(command(1, "user,cart"))
-            try await first.wait(for: "order-1-10.98.0.1    http://10.98.0.1:")
-            let keyless = try await ForeignProgram(command(2, "auth,inventory")).outcome()
+            let first = try BackgroundProgram(command(1, "user,dashboard"))
+            try await first.wait(for: "gateway-1-10.98.0.1")
+            let keyless = try await ForeignProgram(command(2, "auth")).outcome()
             #expect(keyless.status == 1 && keyless.output.contains("payment.key; copy it from a host"), "\(keyless)")
             try await ForeignProgram(["sh", "-c", "cp -p 1/*.key 2/"], in: directory.url).run()
-            let second = try BackgroundProgram(command(2, "auth,inventory"))
-            try await second.wait(for: "order-1-10.98.0.2      http://10.98.0.2:")
+            let second = try BackgroundProgram(command(2, "auth"))
+            try await second.wait(for: "gateway-1-10.98.0.2")
             for number in 1...2 {
                 let journey = OpeningMessage.journey(url: "http://10.98.0.\(number):8080").replacing(
                     "curl ", with: "curl --noproxy '*' --retry 5 ")
@@ -58,9 +60,9 @@ extension LiveTests {
             }
             // The private port takes the secret in plaintext only from its own host.
             let secret = try await hosts[0].run("'\(shop)' secret --database \(server.url())")
-            let address = try #require(first.output.firstMatch(of: /order-1-10.98.0.1 +(\S+)/)).1
+            let address = try #require(first.output.firstMatch(of: /dashboard-1-10.98.0.1 +(\S+)/)).1
             for (host, status) in zip(hosts, ["200", "401"]) {
-                let curl = "curl -s --noproxy '*' -o /dev/null -w '%{http_code}' \(address)/internal/orders/recent"
+                let curl = "curl -s --noproxy '*' -o /dev/null -w '%{http_code}' \(address)/internal/overdue"
                 #expect(try await host.run("\(curl) --oauth2-bearer \(secret)") == status)
             }
             for program in [second, first, node] { #expect(try await program.end() == 0, "\(program.output)") }
@@ -68,7 +70,7 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `ten processes that start together migrate once, however the server is configured`() async throws {
+        func `processes that start together migrate once, however the server is configured`() async throws {
             let server = try await PostgresServer.shared
             let url = try await server.newDatabase()
             let name = try #require(URL(string: url)).lastPathComponent
@@ -82,11 +84,12 @@ extension LiveTests {
                     "PGDATABASE=\(name)",
                 ],
             ]
-            let programs = try (0..<10).map {
+            let plane = try await EtcdServer(.apus())
+            let run = ["run", "--only", Self.partitioned, "--endpoints", plane.endpointList]
+            let programs = try (0..<Search.count(ways.count, of: 10)).map {
                 try BackgroundProgram(
-                    ways[$0 % 3] + [
-                        shop, "run", "--only", "inventory,payment", "--database", "postgres://", "--data",
-                        directory.file("\($0)"),
+                    ways[$0 % ways.count] + [shop] + run + [
+                        "--number", "\($0 + 1)", "--database", "postgres://", "--data", directory.file("\($0)"),
                         "--keys", directory.file("keys"),
                     ])
             }
@@ -95,16 +98,18 @@ extension LiveTests {
                 try await server.sql("SELECT COUNT(*) FROM shop_inventory.products", at: url)
                     == "\(Catalogue.entries.count)")
             try await programs[0].end()
-            try await LiveShop.expect(1, "set --database", "run", "--only", "payment", "--data", directory.file("0"))
+            let forgetful = try await LiveShop.run(run + ["--data", directory.file("0")])
+            #expect(forgetful.status == 1 && forgetful.output.contains("set --database"), "\(forgetful)")
             let other = directory.file("other")
             try KeyFile(ShopPart.payment.schema, of: .shop, in: URL(filePath: other)).readOrCreate()
-            try await LiveShop.expect(
-                1, "is not the key of this data", "run", "--only", "payment", "--data", other, "--database", url)
+            let stranger = try await LiveShop.run(run + ["--data", other, "--database", url])
+            #expect(stranger.status == 1 && stranger.output.contains("is not the key of this data"), "\(stranger)")
             for command in ["run", "cluster"] {
                 try await LiveShop.expect(
                     1, ": --database: postgres://", command, "--port", "0", "--data", other, "--database",
                     server.url("nowhere"))
             }
+            withExtendedLifetime((plane, programs)) {}
         }
     }
 }

@@ -36,20 +36,9 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `the log is served at the printed address, and the page shows its dead letters`() async throws {
-            let shop = try await LiveShop()
-            try await shop.start()
-            let address = String(try #require(shop.output.firstMatch(of: /--broker (\S+)/)).1)
-            let apus = try BuiltProgram.url("apus").path
-            try await ForeignProgram([
-                TestSecret.variable, apus, "ctl", "topic", "publish", "orders", "junk", "--broker", address,
-            ]).run()
-            try await wait(for: [address.replacing("@", with: " at "), "dead letters</dt><dd>1<"], at: shop)
-            #expect(try await shop.stop() == 0, "\(shop.log)")
-        }
-
-        @Test(.timeLimit(.minutes(5)))
-        func `mails that were queued during an outage are sent after a crash`() async throws {
+        func `mails that were queued during an outage are sent after a crash, and the page shows dead letters`()
+            async throws
+        {
             try await MailServer.run(.startTLS) { server in
                 try server.respond(["MAIL": "421 shutting down"])
                 let shop: LiveShop = try await LiveShop(arguments: [
@@ -66,6 +55,7 @@ extension LiveTests {
                 try server.respond([:])
                 try await shop.start()
                 try await eventually { try server.mails().count >= 2 }
+                try await addDeadLetter(to: shop)
                 #expect(try await shop.stop() == 0, "\(shop.log)")
                 #expect(try server.mails().map { $0.subject.split(separator: " ").last } == ["placed", "confirmed"])
                 #expect(try server.mails().first?.headers["From"] == "Nest <nest@example.com>")
@@ -78,17 +68,12 @@ extension LiveTests {
                 try server.respond(["MAIL": "421 shutting down"])
                 let shop = try await LiveShop(arguments: ["--smtp", server.url])
                 try await shop.start()
-                let address = String(try #require(shop.output.firstMatch(of: /--broker (\S+)/)).1)
-                let apus = try BuiltProgram.url("apus").path
-                try await ForeignProgram([
-                    TestSecret.variable, apus, "ctl", "topic", "publish", "orders", "junk", "--broker", address,
-                ]).run()
+                try await addDeadLetter(to: shop)
                 try await Operator(of: shop, client: .shared).makeSignUpCheap()
                 let ada = try await Customer("ada", client: .shared, url: shop.url)
                 _ = try await Customer.retrying { try await ada.add("nest-box", quantity: 1) }
                 _ = try await Customer.retrying { try await ada.order(card: TestCard.approves.rawValue, key: "1") }
                 try await eventually { try await Mails.unsentCount(in: shop.data) == 2 }
-                try await wait(for: ["dead letters</dt><dd>1<"], at: shop)
                 let backup = shop.data + "-backup"
                 try await LiveShop.expect(0, "verified", "backup", "--data", shop.data, "--to", backup)
                 try await shop.kill()
@@ -108,7 +93,7 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `replicas on PostgreSQL alone send each mail once, after an outage and a crash`() async throws {
+        func `replicas on PostgreSQL alone send each mail once after a crash, and commands notice them`() async throws {
             try await MailServer.run { server in
                 try server.respond(["MAIL": "421 shutting down"])
                 let key = Data(repeating: 7, count: 32).base64EncodedString()
@@ -141,17 +126,40 @@ extension LiveTests {
                 try await killed.kill()
                 try server.respond([:])
                 try await eventually(within: .seconds(120)) { try server.mails().count >= 4 }
+                try await checkCommands(beside: survivor, refunding: try #require(orders.first).id)
                 #expect(try await survivor.stop() == 0, "\(survivor.log)")
 
-                let subjects = try server.mails().map(\.subject)
+                let subjects = try server.mails().map(\.subject).filter { !$0.hasSuffix("refunded") }
                 #expect(orders.count == 2 && subjects.count == 4)
                 for order in orders {
                     let expected = ["placed", "confirmed"].map { "Your order \(order.id) was \($0)" }
                     #expect(subjects.filter { $0.contains(order.id) } == expected)
                 }
-                let audit = try await survivor.audit()
-                #expect(audit.status == 0, "\(audit.output)")
+                try await eventually {
+                    let audit = try await survivor.audit()
+                    try #require(audit.status == 0, "\(audit.output)")
+                    return !audit.output.contains("The shop is running")
+                }
             }
+        }
+
+        /// Publishes to the log at the printed address, and waits until the dashboard shows the dead letter.
+        private func addDeadLetter(to shop: LiveShop) async throws {
+            let address = String(try #require(shop.output.firstMatch(of: /--broker (\S+)/)).1)
+            let apus = try BuiltProgram.url("apus").path
+            try await ForeignProgram([
+                TestSecret.variable, apus, "ctl", "topic", "publish", "orders", "junk", "--broker", address,
+            ]).run()
+            try await wait(for: [address.replacing("@", with: " at "), "dead letters</dt><dd>1<"], at: shop)
+        }
+
+        /// Checks that commands notice a running shop that has no lock file.
+        private func checkCommands(beside shop: LiveShop, refunding order: String) async throws {
+            // The name of a shared connection changes with each use, so a single command could find it by chance.
+            #expect(try await shop.command(["orders", "refund", order]).output.contains("was refunded"))
+            #expect(try await shop.audit().output.contains("The shop is running"))
+            let url = try #require(shop.environment["DATABASE_URL"])
+            try await LiveShop.expect(0, "The shop is running", "audit", "--database", url)
         }
 
         private func wait(for texts: [String], at shop: LiveShop) async throws {

@@ -1,4 +1,3 @@
-import ApusSQL
 import AsyncHTTPClient
 import Foundation
 import NIOHTTP1
@@ -26,27 +25,22 @@ extension LiveTests {
                 }
             }
             try copyCredentials(to: there)
-            let token = try String(contentsOfFile: "\(here.data)/mesh/operator.token", encoding: .utf8)
-                .trimmingCharacters(in: .newlines)
             try await LiveShop.expect(
-                1, "--cart-listen: cannot listen", "--port", "0", "--data", directory.file("other"), "--only", "cart",
-                "--mesh", "--carts", "crdt", "--cart-listen", ports[0])
+                1, "--cart-listen: cannot listen", "--port", "0", "--data", directory.file("other"), "--mesh",
+                "--carts", "crdt", "--cart-listen", ports[0])
             let ada = try await Customer("ada", client: .shared, url: here.url)
-            let users = try SQLiteDatabase(path: "\(here.data)/user.db")
-            let user: String = try await users.query("SELECT id FROM users")[0].decode(at: 0)
-            users.close()
-            func arrives(_ quantities: [Int64], at shop: LiveShop) async throws {
-                let port = try #require(shop.instances.first { $0.id == "cart-1" }).port
+            func arrives(_ quantities: [Int], at shop: LiveShop) async throws {
+                let visitor = try await Customer("ada", client: .shared, url: shop.url)
                 try await eventually {
-                    let response = try await Customer.call(
-                        .shared, .GET, "http://127.0.0.1:\(port)/internal/carts/\(user)", token: token)
-                    return (try? response.decode(CartAPI.CartResponse.self))?.lines.map(\.quantity) == quantities
+                    let cart = try? await visitor.get("/cart").decode(Customer.Cart.self)
+                    return cart?.lines.map(\.quantity) == quantities
                 }
             }
             #expect(try await ada.add("nest-box", quantity: 2).status == 200)
             #expect(try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == true)
             try await LiveShop.expect(0, "verified", "backup", "--data", here.data, "--to", directory.file("backup"))
             try await there.start()
+            try await copyAccounts(from: here, to: there)
             try await arrives([2], at: there)
             try await eventually { try await ada.get("/cart").decode(CartAPI.CartResponse.self).cutOff == nil }
 
@@ -67,6 +61,17 @@ extension LiveTests {
             try copyCredentials(to: restored)
             try await restored.start()
             try await arrives([5], at: restored)
+        }
+
+        /// Shops that share only their carts know a buyer by the ID of the account.
+        private func copyAccounts(from source: LiveShop, to target: LiveShop) async throws {
+            let copy = """
+                import sqlite3, sys
+                target = sqlite3.connect(sys.argv[2], timeout=60, isolation_level=None)
+                target.execute("ATTACH ? AS source", [sys.argv[1]])
+                target.execute("INSERT INTO users SELECT * FROM source.users")
+                """
+            try await ForeignProgram(["python3", "-c", copy, source.data + "/user.db", target.data + "/user.db"]).run()
         }
     }
 }

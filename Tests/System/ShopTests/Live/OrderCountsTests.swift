@@ -51,11 +51,8 @@ extension LiveTests {
             try await shop.start()
             let admin = try Operator(of: shop, client: .shared)
             try await admin.makeSignUpCheap()
-            // These cost a fixed amount each second, which would dominate at the rate of a debug build.
+            // Its cost does not depend on the orders, and would dominate at the rate of a debug build.
             try await admin.mustSet("order", "auditing", to: false)
-            for service in ["payment", "inventory"] {
-                try await admin.mustSet(service, "sweep_milliseconds", to: 60_000)
-            }
             let dashboard = admin.url.replacing("/internal/settings", with: "")
             let stock = try await Customer.call(
                 .shared, .PUT, dashboard + "/internal/stock/sky-notebook", body: ["available": 1_000_000])

@@ -36,15 +36,14 @@ extension LiveTests {
             try await eventually { try await listed() == [id] }
             try await eventually { try await admin.page().contains("confirm is overdue since") }
             #expect(shop.log.contains("a saga step is overdue"))
-            let orders = try #require(shop.instances.first { $0.id == "order-1" }?.port)
+            let port = try #require(shop.instances.first).port
             try await eventually {
                 let metrics = try await Customer.call(
-                    .shared, .GET, "http://127.0.0.1:\(orders)/metrics", token: LiveShop.metricsToken
+                    .shared, .GET, "http://127.0.0.1:\(port)/metrics", token: LiveShop.metricsToken
                 ).text
                 return metrics.contains(/apus_saga_alerts_total\{.*kind="confirm".*\} 1/)
             }
-            let held = try await inventory.query("SELECT state, expires_at FROM reservations").map(\.values)
-            #expect(held == [[.text("held"), .null]], "a try has no lease")
+            #expect(try await inventory.queryValue("SELECT state FROM reservations") == "held")
             #expect(try await post("\(id)/charge/resolve").status == 409)
             #expect(try await post("\(id)/ship/resolve").status == 404)
             #expect(try await post("01HF7YAT000000000000000000/confirm/resolve").status == 404)
@@ -60,10 +59,8 @@ extension LiveTests {
             #expect(try await !admin.page().contains("sold by hand"))
             #expect(try await !customer.get("/orders/\(id)").text.contains("by hand"))
             try await inventory.execute("DROP TRIGGER broken")
-            let port = try #require(shop.instances.first { $0.id == "inventory-1" }?.port)
             let sale = try await Customer.call(
-                .shared, .POST, "http://127.0.0.1:\(port)/internal/reservations/\(id)/commit",
-                headers: [ClaimToken.headerName: "\(try #require(resolved.notes?.first?.fencingToken))"])
+                .shared, .POST, "http://127.0.0.1:\(port)/internal/reservations/\(id)/commit")
             #expect(sale.status == 200, "\(sale.text)")
             #expect(try await shop.stop() == 0, "\(shop.log)")
             let audit = try await shop.audit()

@@ -106,10 +106,7 @@ extension LiveTests {
                 )
             }
             try await unsell(1)
-            let start = ContinuousClock.now
             try await eventually { shop.log.contains("product star-map") }
-            print("a planted oversell was found after \(start.duration(to: .now))")
-            if Search.isWhole { #expect(start.duration(to: .now) < .seconds(1)) }
             try await eventually {
                 try await Operator(of: shop, client: .shared).page("/sale").contains("product star-map: sold is")
             }

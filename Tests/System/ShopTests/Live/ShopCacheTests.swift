@@ -17,7 +17,6 @@ extension LiveTests {
             let redis = onRedis ? try await RedisServer([RedisServer.documentedUser("shop")]) : nil
             let url = redis?.url.replacing("redis://", with: "valkey://shop:PASSWORD@")
             let shop = try await LiveShop(
-                arguments: ["--instances", "cart=2"],
                 environment: ["SHOP_CACHE": onRedis ? "redis" : "memory", "REDIS_URL": url ?? ""])
             try await shop.start()
             try await Operator(of: shop, client: .shared).makeSignUpCheap()

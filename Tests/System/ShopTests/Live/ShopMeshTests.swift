@@ -70,8 +70,10 @@ extension LiveTests {
         func `the processes of a cluster agree on one authority`() async throws {
             let cluster = try await LiveCluster(arguments: ["--mesh"])
             _ = try await buy(as: "ada", at: cluster.gatewayURLs[0])
-            let payment = try #require(cluster.url(of: "payment-2"))
-            #expect(try await Customer.call(.shared, .POST, "\(payment)/internal/cards").status == 403)
+            let user = try #require(cluster.url(of: "user-2"))
+            let plain = try await Customer.call(
+                .shared, .GET, "\(user)/openapi.json", headers: ["apus-instance": "user-2"])
+            #expect(plain.status == 403)
             let dashboard = try #require(cluster.url(of: "dashboard-1"))
             #expect(try await ForeignProgram(["curl", "-si", "\(dashboard)/internal/sale"]).run().contains(" 401 "))
             let node = try #require(cluster.nodes.first).url

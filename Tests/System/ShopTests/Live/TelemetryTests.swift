@@ -12,7 +12,7 @@ extension LiveTests {
         private static let keptNames = ["etcd_debugging_mvcc_", "etcd_server_health_"]
 
         @Test(.tags(.prove), .timeLimit(.minutes(5)))
-        func `an order is one trace from the gateway to its mail, and Prometheus scrapes every program`() async throws {
+        func `an order is one trace from its request to its mail, and Prometheus scrapes every program`() async throws {
             try await OTLPCollector.with { collector in
                 let environment = [
                     "OTEL_EXPORTER_OTLP_ENDPOINT": collector.httpURL, "OTEL_TRACES_SAMPLER_ARG": "1",
@@ -53,9 +53,8 @@ extension LiveTests {
                 return trace.allSatisfy { $0.parent == "" || ids.contains($0.parent) }
                     && spans.contains { $0.service == "apus" && ofAuth.contains($0.parent) }
             }
-            #expect(trace.filter { $0.parent == "" }.map(\.service) == ["gateway"])
-            #expect(
-                Set(trace.map(\.service)).isSuperset(of: ["gateway", "order", "cart", "inventory", "payment", "mail"]))
+            #expect(trace.filter { $0.parent == "" }.map(\.service) == ["shop"])
+            #expect(Set(trace.map(\.service)).isSuperset(of: ["order", "cart", "inventory", "payment", "mail"]))
             #expect(trace.contains { $0.service == "payment" && $0.attributes["db.system.name"] == "sqlite" })
             #expect(trace.contains { $0.attributes["saga.id"] != nil })
         }

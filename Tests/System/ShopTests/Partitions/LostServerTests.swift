@@ -14,7 +14,7 @@ extension LiveTests {
         {
             let server = try await PostgresServer(["fsync = off"])
             let directory = try TemporaryDirectory()
-            let shop = try await LiveShop(arguments: ["--partitioned"])
+            let shop = try await LiveShop()
             try await shop.start()
             let orders = try await Self.placeOrders(at: shop)
             // The new partition borrows stock, but cannot store the copy of an order.
@@ -47,7 +47,7 @@ extension LiveTests {
             let primary = try await PostgresServer(["fsync = off"])
             let standby = try await PostgresServer(["fsync = off"], replicating: primary)
             let second = try await PostgresServer.shared.newDatabase()
-            let shop = try await LiveShop(arguments: ["--partitioned"], environment: ["DATABASE_URL": primary.url()])
+            let shop = try await LiveShop(environment: ["DATABASE_URL": primary.url()])
             try await shop.start()
             let orders = try await Self.placeOrders(at: shop)
             try await standby.freeze(behind: primary)
@@ -76,7 +76,7 @@ extension LiveTests {
             let primary = try await PostgresServer(["fsync = off"])
             let standby = try await PostgresServer(["fsync = off"], replicating: primary)
             let second = try await PostgresServer(["fsync = off"])
-            let shop = try await LiveShop(arguments: ["--partitioned"], environment: ["DATABASE_URL": primary.url()])
+            let shop = try await LiveShop(environment: ["DATABASE_URL": primary.url()])
             try await shop.start()
             let orders = try await Self.placeOrders(at: shop)
             try await standby.freeze(behind: primary)

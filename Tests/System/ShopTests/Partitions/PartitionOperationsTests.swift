@@ -10,8 +10,8 @@ import Testing
 extension LiveTests {
     @Suite(.tags(.prove, .heavy)) struct PartitionOperationsTests {
         @Test(.timeLimit(.minutes(5)))
-        func `a partitioned shop is audited, backed up and moved under load, and restored`() async throws {
-            let shop = try await LiveShop(arguments: ["--partitioned"])
+        func `a resharded shop is audited, backed up and moved under load, and restored`() async throws {
+            let shop = try await LiveShop()
             let directory = try TemporaryDirectory()
             let backup = directory.file("backup")
             let second = try await PostgresServer.shared.newDatabase()

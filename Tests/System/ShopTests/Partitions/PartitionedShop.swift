@@ -8,7 +8,7 @@ import Testing
 
 @testable import shop
 
-/// A partitioned shop of real processes that share a control plane and a data directory.
+/// A shop of real processes that share a control plane and a data directory.
 ///
 /// The front process has the gateway and the unpartitioned services. The others are numbered from 1, and own the partitions.
 final class PartitionedShop: Sendable {
@@ -164,7 +164,7 @@ final class PartitionedShop: Sendable {
     }
 
     private func launch(_ number: Int, _ arguments: [String]) throws {
-        let shared = ["run", "--partitioned", "--endpoints", controlPlane.clientURL, "--public-url", url]
+        let shared = ["run", "--endpoints", controlPlane.clientURL, "--public-url", url]
         let program = try BackgroundProgram(words(shared + arguments))
         programs.withLock { $0.append((number, program)) }
     }

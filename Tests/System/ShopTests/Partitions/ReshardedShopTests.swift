@@ -1,6 +1,5 @@
 import ApusApp
 import ApusCoordination
-import ApusGateway
 import ApusKV
 import ApusPlacement
 import ApusPostgres
@@ -20,30 +19,23 @@ import Testing
 @testable import shop
 
 extension LiveTests {
-    @Suite(.tags(.system)) struct ReshardedShopTests {
+    @Suite(.tags(.prove)) struct ReshardedShopTests {
         private typealias Buyer = (customer: Customer, orderID: String)
         private static let card: String = "4242424242424242"
 
-        @Test(.tags(.prove), .timeLimit(.minutes(3)))
-        func `buyers keep their carts, orders and keys when an existing shop is partitioned and resharded`()
-            async throws
-        {
+        @Test(.timeLimit(.minutes(3)))
+        func `buyers keep their carts, orders and keys when the shop is resharded`() async throws {
             let directory: TemporaryDirectory = try TemporaryDirectory()
             defer { withExtendedLifetime(directory) {} }
-            var settings = ShopStart(data: directory.url)
+            let settings = ShopStart(data: directory.url)
             var buyers: [Buyer] = []
-            try await run(settings) { _, url in
+            try await run(settings) { shop, url in
                 for number in 1...8 {
                     let customer: Customer = try await Customer("buyer\(number)", client: .shared, url: url)
                     #expect(try await customer.add("nest-box", quantity: 1).status == 200)
                     buyers.append((customer, try await order(as: customer, key: "first")))
                     #expect(try await customer.add("nest-box", quantity: 2).status == 200)
                 }
-            }
-
-            settings.isPartitioned = true
-            try await run(settings) { shop, url in
-                for index in buyers.indices { buyers[index].customer.gateways = GatewayPool([url]) }
                 for count in [3, 2] {
                     try await DataLayout.shop.reshard(settings.dataSettings, .parse(["--to", String(count)])) { _ in }
                     try await eventually {
@@ -51,7 +43,7 @@ extension LiveTests {
                             shop.runtime.directory.partitions(of: $0.rawValue) == (Array(1...count), true)
                         }
                     }
-                    for buyer in buyers { try await check(buyer, at: shop.runtime.directory) }
+                    for buyer in buyers { try await check(buyer) }
                 }
                 for buyer in buyers {
                     buyers.append((buyer.customer, try await order(as: buyer.customer, key: "second")))
@@ -69,16 +61,16 @@ extension LiveTests {
             #expect(excerpt.orders.count == buyers.count)
         }
 
-        @Test(.tags(.prove), .timeLimit(.minutes(3)))
+        @Test(.timeLimit(.minutes(3)))
         func `every table has a replica identity, so that a publication of all tables stops no write`() async throws {
             let directory = try TemporaryDirectory()
             defer { withExtendedLifetime(directory) {} }
             let server = try await PostgresServer.shared
             let url = try await server.newDatabase()
             try await server.sql("CREATE PUBLICATION everything FOR ALL TABLES", at: url)
-            let settings = try ShopStart(data: directory.url, database: PostgresAddress(url), isPartitioned: true)
-            try await run(settings) { _, gateway in
-                let customer = try await Customer("buyer", client: .shared, url: gateway)
+            let settings = try ShopStart(data: directory.url, database: PostgresAddress(url))
+            try await run(settings) { _, address in
+                let customer = try await Customer("buyer", client: .shared, url: address)
                 #expect(try await customer.add("nest-box", quantity: 1).status == 200)
                 try await DataLayout.shop.reshard(settings.dataSettings, .parse(["--to", "2"])) { _ in }
             }
@@ -93,40 +85,10 @@ extension LiveTests {
             #expect(try await server.sql(lacking, at: url) == "")
         }
 
-        @Test(arguments: [["--only", "order"], ["--instances", "2"]])
-        func `a flag that conflicts with partitions is named`(flags: [String]) async throws {
-            _ = try await ShopStart.plan(flags)
-            let error = await #expect(throws: AppError.self) { try await ShopStart.plan(flags + ["--partitioned"]) }
-            #expect(error?.description.hasPrefix(flags[0]) == true)
-        }
-
-        @Test func `the buyer is found in saga states of both formats`() throws {
-            let order = Order(
-                id: "A", userID: "ada", status: .pending, reason: nil, total: 0, currency: "EUR", lines: [],
-                createdAt: 0)
-            let state: OrderSagaState = OrderSagaState(order, cartVersion: 1, cardToken: "t")
-            let earlier: String =
-                #"{"userID":"ada","cardToken":"t","cartVersion":1,"currency":"EUR","lines":[],"total":0,"orderID":"A"}"#
-            let stored = try JSONCoding.encodeQuickly(state)
-            #expect([stored, Array(earlier.utf8), []].map(OrderSagaState.userID(in:)) == ["ada", "ada", nil])
-        }
-
-        /// Asks the instances of all partitions, of which all but one must forward the request.
-        private func check(_ buyer: Buyer, at directory: ServiceDirectory) async throws {
-            func callers(of service: String) -> [Customer] {
-                directory.instances(of: service).map { instance in
-                    var customer: Customer = buyer.customer
-                    customer.gateways = GatewayPool([AppProcess.url(host: instance.host, port: instance.port)])
-                    customer.headers["apus-instance"] = instance.id
-                    return customer
-                } + [buyer.customer]
-            }
-            for customer in callers(of: "order") {
-                #expect(try await order(as: customer, key: "first") == buyer.orderID)
-            }
-            for customer in callers(of: "cart") {
-                #expect(try await customer.get("/cart").decode(Customer.Cart.self).lines.map(\.product) == ["nest-box"])
-            }
+        private func check(_ buyer: Buyer) async throws {
+            #expect(try await order(as: buyer.customer, key: "first") == buyer.orderID)
+            let cart: Customer.Cart = try await buyer.customer.get("/cart").decode()
+            #expect(cart.lines.map(\.product) == ["nest-box"])
         }
 
         private func checkOnlyOnePartitionCommits(_ orderID: String, calling client: ServiceClient) async throws {
