@@ -1,6 +1,6 @@
-import ApusApp
 import ApusChannels
 import ApusRPC
+import ApusSecurity
 
 /// The benchmark's requests to the private port of the dashboard.
 struct BenchOperator: Sendable {
