@@ -57,10 +57,12 @@ struct MetricReader {
         for call in store.callTotals {
             guard let (count, seconds, interval) = growth(call.total) else { continue }
             let slow: Double = call.total.slowCount - (interval == nil ? 0 : totals[call.total.labels]?.slowCount ?? 0)
+            let service: Place = Place(call.service).deployed(in: view)
+            let peer: String? = call.peer.map { Place($0).deployed(in: view).service }
             // In a process with several services, the instance is the process's and not the service's.
-            let place = call.total.process.service == call.service ? call.total.process : Place(call.service)
-            let edge = Edge(place: place, peer: call.peer)
-            var sum = edges[edge] ?? SystemView.Calls(at: place, peer: call.peer, count: 0, errors: 0, seconds: 0)
+            let place = call.total.process.service == service.service ? call.total.process : service
+            let edge = Edge(place: place, peer: peer)
+            var sum = edges[edge] ?? SystemView.Calls(at: place, peer: peer, count: 0, errors: 0, seconds: 0)
             (sum.count, sum.seconds) = (sum.count + count, sum.seconds + seconds)
             sum.slow += slow
             if call.isError { sum.errors += count }

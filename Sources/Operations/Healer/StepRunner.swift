@@ -14,7 +14,8 @@ struct StepRunner: Sendable {
     func run(_ step: HealingStep, reason: String) async throws {
         switch step {
         case .restart(let instance, let force): try await requiredDeployment.restart(instance: instance, force: force)
-        case .route(let place, let isOn): try await route(place, isOn: isOn)
+        case .route(let place, let isOn):
+            for registration in [place, place.publicPort] { try await route(registration, isOn: isOn) }
         case .scale(let service, let from, let to):
             guard try await requiredDeployment.service(service).replicas == from else { return }
             try await requiredDeployment.scale(service, to: to)

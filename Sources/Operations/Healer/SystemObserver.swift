@@ -62,7 +62,7 @@ struct SystemObserver {
         let symptoms = judge.judge(view)
         guard !symptoms.isEmpty, view.blindness == nil else { return (view, symptoms) }
         let now: Int64 = telemetry.nowUnixNanoseconds
-        view.clues = await clues(in: now - Self.clueWindowNanoseconds ... .max)
+        view.clues = await clues(in: now - Self.clueWindowNanoseconds ... .max, of: view)
         view.transactions = await transactions(in: now - Self.transactionWindowNanoseconds ... .max)
         (view.changesAsOf, view.changes) = await timeline.changes(at: view.time)
         view.changes += deploys.changes
@@ -88,6 +88,7 @@ struct SystemObserver {
         }
         for registered in directory?.allServices.flatMap({ directory?.allInstances(of: $0) ?? [] }) ?? [] {
             let place = Place(registered.service, registered.id)
+            guard place.deployed(in: view) == place else { continue }
             if view.sizes[place.service] == nil { view.instances.append(InstanceView(place)) }
             // No other instance can take the calls of a partition, so draining this one would cause an outage.
             guard registered.partition == nil else { continue }
@@ -106,14 +107,14 @@ struct SystemObserver {
     }
 
     /// Attributes a call's span to the instance that was called, and a database span to the instance that made it.
-    private func clues(in time: ClosedRange<Int64>) async -> [SpanClue] {
+    private func clues(in time: ClosedRange<Int64>, of view: SystemView) async -> [SpanClue] {
         let failed = try? await telemetry.spans(SpanQuery(onlyFailed: true, time: time, limit: Self.cluesOfAKind))
         let slow = try? await telemetry.spans(
             SpanQuery(slowerThan: Self.slowSpan, time: time, limit: Self.cluesOfAKind))
         return ((failed ?? []) + (slow ?? []).filter { $0.error == nil }).compactMap { span in
             var place = Place(span.origin.service, span.origin.instance)
             if let peer = span.attributes[key: "peer.service"] {
-                place = Place("\(peer)", span.attributes[key: "peer.instance"]?.description)
+                place = Place("\(peer)", span.attributes[key: "peer.instance"]?.description).deployed(in: view)
             } else if span.attributes[key: "db.system.name"] == nil {
                 return nil
             }

@@ -125,4 +125,18 @@ struct StepRunnerTests {
             #expect(entry.lease == lease)
         }
     }
+
+    @Test func `the public routes of a component belong to its instance, and are drained with it`() async throws {
+        let routes = ServiceInstance(service: "user-public", id: "user-public-2", host: "127.0.0.1", port: 1)
+        let (registered, own) = (Place(routes.service, routes.id), Place("user", "user-2"))
+        var view = SystemView(time: 0)
+        #expect(registered.deployed(in: view) == registered)
+        view.sizes["user"] = ServiceSize(replicas: 2, maximum: 8)
+        #expect(registered.deployed(in: view) == own)
+
+        try await ServiceRegistry(store: store, logger: logger).register(routes)
+        try await run(.route(own, isOn: false))
+        let entry = try #require(try await store.get(routes.key))
+        #expect(try JSONDecoder().decode(ServiceInstance.self, from: Data(entry.value.array)).isDraining)
+    }
 }
