@@ -40,9 +40,12 @@ from Support.programs import HERE
 from Data.sql.run import postgres
 
 SECRET: str = "a-secret-that-guards-only-the-benchmark"
-SERVICES = ["cart", "inventory", "order", "payment"]
+# The services whose instances can replace each other. A partition has one owner, which the healer leaves alone.
+SERVICES = ["auth", "user"]
+# The components whose admission of calls a bad setting breaks.
+CALLED: list[str] = ["cart", "inventory", "order", "payment", "user"]
 SETTING, DEPLOY, CRASHING_DEPLOY = "bad setting", "bad deploy", "crashing deploy"
-ORDER_DISK, PAYMENT_DELAY, ZONE_DELAY = "slow order disk", "payment delay", "zone delay"
+AUTH_DISK, USER_DELAY, ZONE_DELAY = "slow auth disk", "user delay", "zone delay"
 # The seed draws the order and the targets of these.
 FAULTS = {
     "kill": "kill", "pause": "pause", "cut": "cut", "one-way cut": "{cut: inbound}", "delay 400 ms": "{delay: 400ms}",
@@ -55,11 +58,11 @@ FAULT_SECONDS, LONG_FAULT_SECONDS, LAST_SECONDS, WARM_SECONDS, PATIENCE = 18, 24
 BUSY_FAULTS, BUSY_IDLE_SECONDS = 4, 40
 SIGNIFICANCE = 0.05
 # The standard playbooks, with budgets and durations that allow for a fault every half minute. A drain outlasts its fault, as
-# the standard five minutes would. Instances of the order service are ejected instead.
+# the standard five minutes would. Instances of the auth service are ejected instead.
 PLAYBOOKS = """playbooks:
 - {name: roll-back, do: roll-back, budget: {times: 3, per: 20s}}
-- {name: eject, do: eject, when: {services: [order]}, budget: {times: 3, per: 20s}, undo_after: 16s}
-- {name: drain, do: drain, when: {services: [auth, cart, gateway, inventory, mail, payment, user]},
+- {name: eject, do: eject, when: {services: [auth]}, budget: {times: 3, per: 20s}, undo_after: 16s}
+- {name: drain, do: drain, when: {services: [gateway, user]},
    budget: {times: 3, per: 20s, at_once: 2}, undo_after: 12s}
 - {name: restart, do: restart, budget: {times: 3, per: 20s}}
 - {name: fail-over, do: fail-over, budget: {times: 3, per: 20s}, undo_after: 16s}
@@ -68,7 +71,7 @@ SHED_PLAYBOOKS = """standard: false
 playbooks:
 - name: shed
   when: {cause: [service, instance]}
-  do: {shed: {setting: 'resilience/${service}-host', value: '{"rateLimit": {"permits": 7}}'}}
+  do: {shed: {setting: 'resilience/${service}-host', value: '{"rateLimit": {"permits": 14}}'}}
 """
 
 
@@ -147,15 +150,13 @@ class Cluster:
         for thread in os.listdir(f"/proc/{self.process.pid}/task") if favors_console else []:
             with contextlib.suppress(OSError):
                 os.setpriority(os.PRIO_PROCESS, int(thread), os.getpriority(os.PRIO_PROCESS, 0) - 8)
-        if buyers > 1:
-            self.set("user/scrypt_log2_n", 10)
-            self.set("user/scrypt_p", 1)
+        self.set("user/scrypt_log2_n", 10)
+        self.set("user/scrypt_p", 1)
         self.buyers = queue.Queue()
         for number in range(buyers):
             account = {"email": f"buyer{number}@example.com", "password": "swifts sleep aloft"}
-            self.last_user = call(self.doors[0], "POST", "/users", {"name": "Ada", **account}, timeout=30)["id"]
-            token = call(self.doors[0], "POST", "/auth/login", account, timeout=30)["access_token"]
-            self.buyers.put({"authorization": f"Bearer {token}"})
+            call(self.doors[0], "POST", "/users", {"name": "Ada", **account}, timeout=30)
+            self.buyers.put(account)
 
     def command(self, *words: str) -> str:
         return subprocess.run([self.apus, *words, "--data", self.data], stdout=subprocess.PIPE, text=True, check=True).stdout
@@ -205,7 +206,7 @@ class Cluster:
 
 
 @contextlib.contextmanager
-def cluster(arguments, level, flags=(), playbooks=None, buyers=32, spared=("auth", "user", "dashboard")):
+def cluster(arguments, level, flags=(), playbooks=None, buyers=32, spared=("dashboard",)):
     with tempfile.TemporaryDirectory() as folder:
         flags = [*flags, *(["--heal", level] if level else [])]
         if level and playbooks:
@@ -268,8 +269,9 @@ class Load:
 
 
 def purchase(shop, number):
-    door, buyer, end = shop.doors[number % 2], shop.buyers.get_nowait(), time.time() + PATIENCE
+    door, account, end = shop.doors[number % 2], shop.buyers.get_nowait(), time.time() + PATIENCE
     try:
+        buyer = {"authorization": f"Bearer {call(door, 'POST', '/auth/login', account)['access_token']}"}
         call(door, "POST", "/cart", {"product_id": "sky-notebook", "quantity": 1}, buyer)
         order = call(door, "POST", "/orders", {"card_number": "4242424242424242"}, {**buyer, "idempotency-key": uuid.uuid4().hex})
         while order["status"] == "pending" and time.time() < end:
@@ -277,7 +279,7 @@ def purchase(shop, number):
             order = call(door, "GET", f"/orders/{order['id']}", headers=buyer)
         return order["status"] == "confirmed"
     finally:
-        shop.buyers.put(buyer)
+        shop.buyers.put(account)
 
 
 def deploy(shop: Cluster, fault: Fault) -> float:
@@ -385,11 +387,11 @@ def pair(on, off):
 def draw_plan(arguments: argparse.Namespace, seed: int) -> list[Fault]:
     draw = random.Random(seed)
     plan = [Fault(name, service, () if name == SETTING else (f"{service}-{draw.randint(1, 2)}",), FAULTS[name])
-            for name in draw.sample(list(FAULTS), len(FAULTS)) for service in [draw.choice(SERVICES)]]
-    zoned, first = draw.choice(["inventory", "payment"]), draw.randint(1, 2)
+            for name in draw.sample(list(FAULTS), len(FAULTS)) for service in [draw.choice(CALLED if name == SETTING else SERVICES)]]
+    zoned, first = draw.choice(SERVICES), draw.randint(1, 2)
     plan += [
-        Fault(ORDER_DISK, "order", ("order-1",), "{disk-slow: 700ms}", "eject"),
-        Fault(PAYMENT_DELAY, "payment", ("payment-1",), "{delay: 400ms}", "drain"),
+        Fault(AUTH_DISK, "auth", ("auth-1",), "{disk-slow: 700ms}", "eject"),
+        Fault(USER_DELAY, "user", ("user-1",), "{delay: 400ms}", "drain"),
         Fault(ZONE_DELAY, zoned, (f"{zoned}-{first}", f"{zoned}-{first + 2}"), "{delay: 400ms}", "fail over"),
         *(Fault(name, service, remediation="roll back the deploy") for name, service in zip(RELEASES, draw.sample(SERVICES, 2))),
     ]
@@ -462,12 +464,12 @@ def busy(arguments: argparse.Namespace) -> bool:
 def connections(arguments):
     with postgres() as new_database:
         url, playbooks = new_database(), SHED_PLAYBOOKS if arguments.case == "shed" else None
-        with cluster(arguments, "act", ["--database", url], playbooks, buyers=1, spared=["auth", "dashboard", *SERVICES]) as shop:
-            # A read of a user takes 400 ms, so the four connections of an instance serve ten a second.
+        with cluster(arguments, "act", ["--database", url], playbooks, spared=["auth", "dashboard"]) as shop:
+            # A login reads its user twice, for 200 ms each, so the four connections of an instance serve ten a second.
             subprocess.run(["psql", "-q", url, "-c", """ALTER TABLE shop_user.users RENAME TO user_rows;
-                CREATE VIEW shop_user.users AS SELECT * FROM shop_user.user_rows WHERE (SELECT pg_sleep(0.4)::text) = ''"""], check=True)
-            buyer = shop.buyers.get()
-            with Load(lambda n: call(shop.doors[n % 2], "GET", f"/users/{shop.last_user}", headers=buyer, timeout=10) is not None, 10) as load:
+                CREATE VIEW shop_user.users AS SELECT * FROM shop_user.user_rows WHERE (SELECT pg_sleep(0.2)::text) = ''"""], check=True)
+            accounts = list(shop.buyers.queue)
+            with Load(lambda n: call(shop.doors[n % 2], "POST", "/auth/login", accounts[n % len(accounts)], timeout=10) is not None, 10) as load:
                 time.sleep(WARM_SECONDS + 4)
                 start, load.rate = time.time(), 26
                 told = until(lambda: shop.told(start, "helped"), 60)
