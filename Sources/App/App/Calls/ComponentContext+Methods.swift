@@ -11,8 +11,13 @@ extension ComponentContext {
 
     /// Serves the methods of a service to peers, such as those with streams.
     ///
-    /// A component with a `partitionKey` cannot use it, nor expose a whole service.
+    /// A component with a `partitionKey` can use it only within `inEachPartition`, and cannot expose a whole service.
     public func serve(_ service: RPCService) {
+        guard partitionKey != nil, parts.keylessPlace == .any else { return serveUnpartitioned(service) }
+        addInternal(ObservedMethods.around(service).within(WithoutKey()))
+    }
+
+    private func serveUnpartitioned(_ service: RPCService) {
         if partitionKey != nil {
             reportMissingKey(of: "the service '\(service.name)'", advice: "declare its methods one by one")
         }
@@ -50,7 +55,7 @@ extension ComponentContext {
 
     /// Serves all methods of a service on the public port, and to peers. Streams need `APUS_RPC_PORT`.
     public func expose(_ service: RPCService, to audience: Audience) {
-        serve(service)
+        serveUnpartitioned(service)
         addPublic(ObservedMethods.around(service), for: audience)
     }
 

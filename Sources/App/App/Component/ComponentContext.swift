@@ -19,6 +19,8 @@ public final class ComponentContext: @unchecked Sendable {
         package var coordinator: SagaCoordinator?
         var sagaLimits: SagaLimits?
         var runner: Runner?
+        /// The runner starts when each of these has returned.
+        var runnerConditions: [@Sendable () async throws -> Void] = []
         /// The coordinators and workers that are not among `services` themselves.
         var runEngines: [any RunEngine] = []
         var exposedRoutes: [AppDescription.Route] = []

@@ -19,7 +19,7 @@ public protocol AppExtension: Sendable {
     func configure(_ data: inout DataSettings, from variables: AppVariables) throws
     /// Changes a process that is about to run components, before it opens any data.
     func configure(_ plan: inout RunPlan) throws
-    /// Adds services and dependencies to a process whose data is open, before its components are built.
+    /// Adds services, dependencies and middleware to a process whose data is open, before its components are built.
     func attach(to process: inout ProcessContext) async throws
 }
 
@@ -45,6 +45,8 @@ public struct ProcessContext: Sendable {
     public var services: [any Service] = []
     /// The services that stop before the components.
     public var frontServices: [any Service] = []
+    /// The middleware that runs inside `App.middleware` on the public port of this process, outermost first.
+    public var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
 
     /// The resources of the process. Its calls to peers do not wait for the components to start.
     public var app: AppContext { runtime.immediateContext }

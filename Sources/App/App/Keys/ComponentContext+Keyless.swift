@@ -7,6 +7,15 @@ enum KeylessPlace: Sendable {
     case any
 }
 
+/// Keeps a caller in this process from passing its own key on to the methods of a service.
+struct WithoutKey: RPCMiddleware {
+    func run<Answer: Sendable>(_ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer)
+        async throws -> Answer
+    {
+        try await KeyScope.$key.withValue(nil) { try await call() }
+    }
+}
+
 extension ComponentContext {
     /// Declares methods and routes that have no partition key, and always run in partition 1, such as those of a catalog.
     ///

@@ -13,6 +13,8 @@ package struct AppAssembly: Sendable {
     package private(set) var contexts: [ComponentContext] = []
     /// Everything but the public port, in the order of the start.
     private(set) var services: [any Service] = []
+    /// The middleware that the extensions have added to the public port.
+    private(set) var middleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
     /// The checks of the instances in the partitions that run here.
     private let owned: Locked<[ComponentInstance: HealthRegistry]> = Locked([:])
     /// The check of each front, which is not ready after a breaking migration even if no partition runs here.
@@ -47,6 +49,7 @@ package struct AppAssembly: Sendable {
             }
             var process = ProcessContext(runtime: runtime)
             for own in app.extensions { try await own.attach(to: &process) }
+            middleware = process.middleware
             var own = try await build(chosen)
             own = try app.services(runtime.context()) + own
             let isPrivate: Bool = settings.controlPlane == nil && !settings.usesPostgresEngines

@@ -41,7 +41,7 @@ package struct RunningProcess: Sendable {
             assembly.runtime.settings.verifier?.authenticate ?? assembly.runtime.settings.host.authenticate
         return try PublicPort.host(
             plan.app, name: name, id: id, of: contexts, settings: settings, corsOrigins: plan.environment.corsOrigins,
-            health: assembly.health)
+            innermost: assembly.middleware, health: assembly.health)
     }
 
     private func check(login: [LoginProvider], logger: Logger) throws {

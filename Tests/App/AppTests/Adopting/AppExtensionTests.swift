@@ -29,7 +29,11 @@ struct AppExtensionTests {
         func configure(_ layout: inout DataLayout) { layout.terms.dataSetting = "KIOSK_HOME" }
         func configure(_ data: inout DataSettings, from variables: AppVariables) { data.maxConnections = 17 }
         func configure(_ plan: inout RunPlan) { plan.port.port = 9_000 }
-        func attach(to process: inout ProcessContext) { process.provide(Till.currency, "EUR") }
+
+        func attach(to process: inout ProcessContext) {
+            process.provide(Till.currency, "EUR")
+            process.middleware.append(LogRequestsMiddleware(.debug))
+        }
     }
 
     @Test func `an extension takes part in the commands and in the start`() async throws {
@@ -48,6 +52,7 @@ struct AppExtensionTests {
         try await Kiosk.runAssembled(in: directory) { app in
             let currency = try app.contexts[0].dependency(Till.currency)
             #expect(currency == "EUR")
+            #expect(app.middleware.count == 1)
         }
     }
 

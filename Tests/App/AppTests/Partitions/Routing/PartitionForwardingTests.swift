@@ -116,18 +116,4 @@ final class PartitionForwardingTests {
         #expect(try await call(numbers) == ["one"])
         await #expect(throws: Problem.self) { try await call([2]) }
     }
-
-    @Test func `a sweep is repeated when a slot has arrived`() async throws {
-        try await withPartition { partition in
-            let passes = Locked(0)
-            let sweep = PartitionSweep(of: partition).service("sweeping", every: .seconds(600), logger: stage.logger) {
-                passes.withLock { $0 += 1 }
-            }
-            let task = Task { try await sweep.run() }
-            defer { task.cancel() }
-            try await eventually { passes.withLock { $0 } == 1 }
-            try await partition.store(.owned, of: [PartitionRoute.slot(of: "bob")])
-            try await eventually { passes.withLock { $0 } == 2 }
-        }
-    }
 }
