@@ -9,7 +9,7 @@ import time
 from routes import Resolver, look_up, ranked
 from sites import audit, run
 from support import NAMES, check, eventually, now, owner, request, say, side_by_side
-from times import NODE_SECONDS, SITE_SECONDS
+from times import NODE_SECONDS, OWNER_SECONDS, SITE_SECONDS
 
 # In each direction.
 SLOW_SECONDS, SLOW_LOSS = 0.3, 0.05
@@ -54,7 +54,7 @@ def traffic_leaves(scene, fault, victim, began, is_alive=False, says_minority=Fa
                    f"{site.name} knows that it has a majority")
 
 
-def requests_move(scene, fault, victim, process):
+def requests_move(scene, fault, victim, process, limit):
     """The longest time without an answer, for a customer who asks all the time and knows all addresses of the site."""
     witness, route = scene.witnesses[victim], ranked(victim)
     victim.kill(process)
@@ -71,16 +71,16 @@ def requests_move(scene, fault, victim, process):
     with concurrent.futures.ThreadPoolExecutor() as threads:
         gap = threads.submit(longest_gap)
         scene.times.measure(fault, began, [("the site confirms a new order", None, lambda: witness.buy(route))])
-        scene.times.add(fault, "the site answers again (longest gap)", gap.result(), NODE_SECONDS)
+        scene.times.add(fault, "the site answers again (longest gap)", gap.result(), limit)
 
 
 def node(scene, victim, random):
-    requests_move(scene, "node", victim, random.choice(victim.shops))
+    requests_move(scene, "node", victim, random.choice(victim.shops), OWNER_SECONDS)
     yield [victim]
 
 
 def leader(scene, victim, random):
-    requests_move(scene, "leader", victim, victim.leader())
+    requests_move(scene, "leader", victim, victim.leader(), NODE_SECONDS)
     yield [victim]
 
 

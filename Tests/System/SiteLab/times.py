@@ -5,6 +5,8 @@ import statistics
 from support import check, eventually, now, say, side_by_side
 
 NODE_SECONDS, SITE_SECONDS = 1, 10
+# A process that is killed may own the partition, which another takes over when its lease of 5 s has expired.
+OWNER_SECONDS: int = 8
 
 
 class Times:

@@ -4,7 +4,7 @@ import ApusSecurity
 
 /// Logins, sessions and OAuth. `Users` has the passwords.
 struct Auth: Component {
-    static let migrations: [SQLMigration] = AuthStore.migrations
+    static let migrations: [SQLMigration] = AuthStore.migrations + ShopPart.auth.siteMigrations
     static let callPolicy: ResiliencePolicy.Configuration = .calls
     /// The source of all tokens. Partitions do not read the store, so their orders do not wait for its server.
     static let login: LoginProvider = .sessions(

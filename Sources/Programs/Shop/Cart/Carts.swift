@@ -4,7 +4,7 @@ import ApusApp
 struct Carts: Component {
     static let name: String = "cart"
     static let migrations: [SQLMigration] =
-        CartStore.migrations + BackgroundTables.migrations
+        CartStore.migrations + BackgroundTables.migrations + ShopPart.cart.siteMigrations
     static let partitionKey: PartitionKey? = .user(
         tables: [
             "carts": "user_id", "cart_lines": "user_id", "shared_carts": "user_id", "cart_states": "user_id",
@@ -15,7 +15,7 @@ struct Carts: Component {
                 "checkouts", id: "order_id", key: .column("user_id"), children: ["checkout_lines": "order_id"]),
             RetentionMarks.partitioning,
         ],
-        local: ["apus_crdt_values"])
+        local: ["apus_crdt_values"] + ShopPart.cart.siteTables)
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
     static let policyNames: [String] = ["cart-prices"]
 

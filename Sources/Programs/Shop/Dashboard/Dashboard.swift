@@ -29,6 +29,7 @@ struct Dashboard: Component {
         app.router.get("/sale") { _, _ in buyers.response(await pages.sale(isPublic: true), at: "/sale") }
         OrderCSV.addRoute(to: app)
         try Storefront.add(to: app)
+        SiteSummary.expose(in: app)
 
         let operators = PublicPages(
             name: "Apus Shop",

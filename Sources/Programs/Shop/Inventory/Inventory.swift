@@ -3,13 +3,13 @@ import ApusStock
 
 /// The catalog, the stock and its reservations. Partition 1 has the catalog, and lends stock to the others.
 struct Inventory: Component {
-    static let migrations: [SQLMigration] = InventoryStore.migrations
+    static let migrations: [SQLMigration] = InventoryStore.migrations + ShopPart.inventory.siteMigrations
     static let partitionKey: PartitionKey? = .user(
         groups: [InventoryStore.reservations, RetentionMarks.partitioning],
         local: [
             "products", "catalog_cursors", "pending_stock", "stock_requests", "retired_stock", "stock_line",
             "stock_loans", "moved_stock",
-        ])
+        ] + ShopPart.inventory.siteTables)
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
 
     static func build(_ app: ComponentContext) throws {
@@ -94,7 +94,7 @@ extension InventoryService {
             service: "shop.Inventory", maxQuantity: Self.maxQuantity,
             limits: { InventoryTunable.queue(from: tunables) }, needsConfirmation: app.topology != nil
         ) { recall in
-            shares = app.topology?.stock(in: app, recall: recall)
+            shares = recall.flatMap { app.topology?.stock(in: app, recall: $0) }
             return shares
         }
         self.init(

@@ -48,7 +48,6 @@ struct ShopProcess: AppExtension {
         // Stored data may lack the database of mail, but none of the others.
         guard let part = ShopPart(rawValue: schema.name), part != .mail else { return }
         schema.isRequired = true
-        schema.optionalMigrations = [part.siteMigrations, [SiteMark.tlsMigration]]
         // A session must not outlive the loss of its account.
         if part == .auth { schema.dependencies = [Users.name] }
         schema.witnessTable = witnessTables[part]

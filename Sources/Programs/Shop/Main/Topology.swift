@@ -1,22 +1,21 @@
 import ApusApp
 import ApusSecurity
 import ApusStock
-import ServiceLifecycle
 
-typealias PeriodicStep = @Sendable () async throws -> Void
 typealias AccountPublisher = @Sendable (_ userID: String) async throws -> Void
 
-/// Connects the components to the other deployments of the same shop. Each `build` asks it for what it shares with them.
+/// Connects the components to the other deployments of the same shop. Each `build` asks it for what it shares with them,
+/// and it then declares the methods and services of the replication.
 protocol Topology: Sendable {
     func replicateAccounts(in app: ComponentContext) -> AccountPublisher
     func replicateCarts(in app: ComponentContext) -> CartReplica
     func sessions(in app: ComponentContext) -> any SharedSessions
     func orders(in app: ComponentContext, service: OrderService) -> any SharedOrders
-    func stock(in app: ComponentContext, recall: StockRecall?) -> any SharedSupply
-    /// Returns the table of the home partition, whose rows show this deployment's share of the stock.
-    func stockTable(isLender: Bool) -> StockTable
-    /// Returns periodic work that pauses while the whole shop is idle.
-    func whileActive(_ work: @escaping PeriodicStep) -> PeriodicStep
+    /// Only the home partition calls it.
+    func stock(in app: ComponentContext, recall: StockRecall) -> any SharedSupply
+    /// The table of the home partition, whose rows show this deployment's share of the stock.
+    var stockTable: StockTable { get }
+    var summary: SiteSummary { get }
 }
 
 /// The signing keys and logouts of all deployments. `keys` and `end` are the hooks of `SessionSettings`.
@@ -30,8 +29,7 @@ protocol SharedSessions: Sendable {
 protocol SharedOrders: Sendable {
     func place(
         user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?
-    )
-        async throws -> OrderService.Placement
+    ) async throws -> OrderService.Placement
     func orders(of user: String, limit: Int, after cursor: String?) async throws -> OrderService.Page
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse
     func publishRefund(of id: String, reason: String, restocks: Bool) async throws
@@ -47,12 +45,14 @@ protocol SharedSupply: StockSource {
     /// Returns when `admits` is true, or throws `Problem` 503.
     func waitUntilSettled(for orderID: String?) async throws
     func applyPending(_ ids: [String]) async throws
-    func serve(in app: ComponentContext)
 }
 
 extension ComponentContext {
     static let topologyKey: Dependency<(any Topology)?> = Dependency("topology") { _ in nil }
 
-    /// Nil for a standalone shop, whose requests then pay only for a nil check.
-    var topology: (any Topology)? { try? dependency(Self.topologyKey) }
+    /// Nil for a standalone shop, and in the front of a partitioned component, which only forwards requests.
+    var topology: (any Topology)? {
+        let isFront: Bool = partition == nil && ShopPart.partitioned.contains { $0.rawValue == instance.component }
+        return isFront ? nil : try? dependency(Self.topologyKey)
+    }
 }

@@ -3,14 +3,15 @@ import ApusApp
 /// Takes orders, and sees them through. `OrderService` has the way of an order, from its request to its mail.
 struct Orders: Component {
     static let name: String = "order"
-    static let migrations: [SQLMigration] = OrderStore.migrations + BackgroundTables.migrations
+    static let migrations: [SQLMigration] = OrderStore.migrations + BackgroundTables.migrations + ShopPart.order.siteMigrations
     static let partitionKey: PartitionKey? = .user(
         tables: ["order_drafts": "user_id", "order_addresses": "user_id", "unpaid_orders": "user_id"],
         groups: [
             PartitionedTables(
                 "orders", id: "id", key: .column("user_id"),
                 children: ["order_lines": "order_id", "order_places": "order_id", "refunds": "order_id"])
-        ])
+        ],
+        local: ShopPart.order.siteTables)
     static let hasKey: Bool = true
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders
     /// Only the retry budget can be configured in this policy.

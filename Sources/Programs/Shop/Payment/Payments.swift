@@ -4,7 +4,7 @@ import Crypto
 /// Keeps cards for a short time, and charges and refunds them at a simulated bank.
 struct Payments: Component {
     static let name: String = "payment"
-    static let migrations: [SQLMigration] = PaymentStore.migrations
+    static let migrations: [SQLMigration] = PaymentStore.migrations + ShopPart.payment.siteMigrations
     static let partitionKey: PartitionKey? = .user(
         groups: [
             // Cards name no buyer, so a resharding copies them all. That is cheap, because they expire quickly.
@@ -12,7 +12,8 @@ struct Payments: Component {
             PartitionedTables(
                 "charges", id: "order_id", key: .parent(component: Orders.name, table: "orders"),
                 children: ["ledger": "order_id"]),
-        ])
+        ],
+        local: ShopPart.payment.siteTables)
     /// The key encrypts the card numbers.
     static let hasKey: Bool = true
     static let callPolicy: ResiliencePolicy.Configuration = .callsOfOrders

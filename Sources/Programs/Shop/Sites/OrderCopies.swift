@@ -38,7 +38,8 @@ struct OrderCopies: Sendable {
     private let site: String
 
     init(_ app: ComponentContext, at site: LocalSite) {
-        database = app.firstPartitionDatabase ?? app.database
+        // The owner of every partition writes to it without a fence, which is safe because copies merge.
+        database = app.storedDatabases.first ?? app.database
         self.site = site.name
         store = app.store(at: site, in: database) { _, value, incoming, change in
             value.merge(incoming)
@@ -106,9 +107,9 @@ struct OrderCopies: Sendable {
             .reduce(into: [:]) { $0[try $1.decode(at: 0, as: String.self)] = try $1.decode(at: 1, as: String.self) }
     }
 
-    /// Returns the next copies with this chore, by ID, at most `RowSweep.pageRows`.
+    /// Returns the next copies with this chore, by ID, at most `OrderScan.pageRows`.
     func copies(toDo chore: Chore, after id: String) async throws -> [OrderCopy] {
-        try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(RowSweep.pageRows)")
+        try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(OrderScan.pageRows)")
     }
 
     /// Returns the orders that came back as confirmed and are not checked yet. One that a restored backup has as

@@ -9,23 +9,22 @@ import ServiceLifecycle
 struct SiteCatalog: Sendable {
     /// Takes a revision, and returns one page of the changes after it.
     static let changesMethod: RPCMethod<Int64, InventoryAPI.ProductList> = RPCMethod("shop.SiteCatalog.Changes", .safe)
+    /// Returns whether the site has ever been in contact with another. If not, it may have only the sample products.
+    static let isSharedMethod: RPCMethod<NoContent, Bool> = RPCMethod("shop.SiteCatalog.IsShared", .safe)
     private static let interval: Duration = .milliseconds(500)
     private static let timeout: Duration = .seconds(10)
 
     let siteName: String
     let database: any SQLDatabase
-    let isPartitioned: Bool
     let clock: WallClock
 
-    var rpc: RPCService {
-        RPCService("shop.SiteCatalog") {
-            $0.on(Self.changesMethod) { InventoryAPI.ProductList(products: try await changes(after: $0)) }
+    func serve(in app: ComponentContext, at site: LocalSite) {
+        app.inFirstPartition {
+            app.serve(Self.changesMethod) { InventoryAPI.ProductList(products: try await changes(after: $0)) }
+            app.serve(Self.isSharedMethod) { _ in try await !database.query("SELECT 1 FROM stock_ledger LIMIT 1").isEmpty }
         }
-    }
-
-    func services(of app: ComponentContext, at site: LocalSite) -> [any Service] {
         let fetching: [any Service] = site.others.map { other in
-            app.repeatingWhileActive("replicating the catalog of \(other)", every: Self.interval) {
+            site.loop("replicating the catalog of \(other)", every: Self.interval, in: app) {
                 guard site.reachable.contains(other) else { return }
                 try await catchUp(with: other) { revision in
                     try await Deadline.within(Self.timeout) {
@@ -36,23 +35,12 @@ struct SiteCatalog: Sendable {
         }
         // Commands such as `shop products` write to the database from another process, which cannot notify this one.
         let lastRevision: Locked<Int64> = Locked(0)
-        let check: any Service = app.repeating("checking the catalog for changes", every: Self.interval) {
-            let rows = try await database.query(
-                "SELECT COALESCE(MAX(revision), 0), (SELECT COUNT(*) FROM pending_stock) FROM products")
-            let revision: Int64 = try rows[0].decode(at: 0)
-            let pending: Int64 = try rows[0].decode(at: 1)
+        let check = PeriodicWork(name: "checking the catalog for changes", pause: { Self.interval }, logger: app.logger) {
+            let revision: Int64 = try await database.query("SELECT COALESCE(MAX(revision), 0) FROM products")[0].decode(at: 0)
             let previous: Int64 = lastRevision.withLock { exchange(&$0, with: revision) }
-            if revision != previous || pending > 0 { site.activity.record() }
+            if revision != previous { site.activity.record() }
         }
-        return fetching + [check]
-    }
-
-    /// Returns whether a path only shows products, for which outdated data does no harm: an order checks the stock again.
-    ///
-    /// A database without stock ledgers has never been in contact with another site, and may have only the sample products.
-    func allowsStaleRead(of path: String) async -> Bool {
-        guard path == "/products" || path.hasPrefix("/products/") else { return false }
-        return (try? await database.query("SELECT 1 FROM stock_ledger LIMIT 1"))?.isEmpty == false
+        app.run(fetching + [check])
     }
 
     func changes(after revision: Int64) async throws -> [Product] {
@@ -82,7 +70,7 @@ struct SiteCatalog: Sendable {
         // After a restore, this site's share of a product can arrive before the product.
         let new: [String] = zip(page, stored).filter { $1 == nil }.map(\.0.id)
         for (id, ledger) in try StockLedger.read(connection, among: new) {
-            try ledger.showShare(of: id, at: siteName, isLender: isPartitioned, connection)
+            try ledger.showShare(of: id, at: siteName, connection)
         }
     }
 

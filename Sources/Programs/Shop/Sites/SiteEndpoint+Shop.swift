@@ -4,29 +4,22 @@ import ApusCoordination
 import ApusSites
 
 extension SiteEndpoint {
-    /// Returns the site endpoint beside a gateway, which forwards the calls of other sites to this site's services.
+    /// Returns the site endpoint, which forwards the calls of other sites to this site's services.
     ///
     /// - Parameter index: an index into the site's links.
     static func ofShop(_ site: LocalSite, index: Int, in app: AppContext) -> SiteEndpoint {
-        let peers: [String: Peer] = Shop.components.reduce(into: [:]) { $0[$1.name] = app.peer($1) }
-        let (order, payments) = (app.peer(Orders.self), app.peer(Payments.self))
-        @Sendable func peer(_ part: ShopPart) -> Peer { peers[part.rawValue] ?? order }
+        let orders: Peer = app.peer(Orders.self)
+        let payments: Peer = app.peer(Payments.self)
+        // A call without a key goes to partition 1, which has the replicated data.
         func passing<Input, Output>(_ method: RPCMethod<Input, Output>, to part: ShopPart) -> SiteMethod {
-            SiteMethod(method) { try await peer(part).call(method, $0) }
+            SiteMethod(method) { [peer = app.peer(part.component)] in try await peer.call(method, $0) }
         }
-        let orders: [SiteMethod] = ([SiteOrders.placeMethod] + SiteOrders.placeAliases).map { method in
-            SiteMethod(method) { request in
-                guard order.instances.contains(where: { $0.partition != nil }) else {
-                    return try await order.call(SiteOrders.placeMethod, request)
-                }
-                return try await order.call(SiteOrders.placeMethod, request, at: .key(request.user))
-            }
+        let place = SiteMethod(SiteOrders.placeMethod) {
+            try await orders.call(SiteOrders.placeMethod, $0, at: .key($0.user))
         }
-        let methods =
+        let methods: [SiteMethod] =
             ShopPart.siteStores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
-            + orders + [
-                passing(StockShares.askMethod, to: .inventory), passing(SiteCatalog.changesMethod, to: .inventory),
-            ]
+            + [place, passing(StockShares.askMethod, to: .inventory), passing(SiteCatalog.changesMethod, to: .inventory)]
         let namespaces = Dashboard.settings.map(\.component) + [LivePolicies.namespace]
         return SiteEndpoint(
             site.network, index: index, store: app.store, exposing: methods,
@@ -35,8 +28,9 @@ extension SiteEndpoint {
         ) {
             var states: [SiteReplica.State] = []
             for (part, _) in ShopPart.siteStores {
-                let count = peer(part).instances.count { $0.partition?.number ?? 1 == 1 }
-                if count > 0, let state = await Self.replicaState(of: part, among: count, peer(part)) {
+                let peer: Peer = app.peer(part.component)
+                let count: Int = peer.instances.count { $0.partition?.number ?? 1 == 1 }
+                if count > 0, let state = await Self.replicaState(of: part, among: count, peer) {
                     states.append(state)
                 }
             }

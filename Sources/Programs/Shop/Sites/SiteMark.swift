@@ -37,10 +37,8 @@ struct SiteMark: Decodable, Sendable, Equatable {
         }
     }
 
-    /// Adds the tables of a site, and the row unless it is there.
-    static func write(_ choice: SiteChoice, of part: ShopPart, to database: any SQLDatabase) async throws {
-        guard !part.siteMigrations.isEmpty else { return }
-        try await database.migrate(part.siteMigrations)
+    /// Adds the row, unless it is there.
+    static func write(_ choice: SiteChoice, to database: any SQLDatabase) async throws {
         try await database.transaction { connection in
             guard try read(connection) == nil else { return }
             try connection.execute(
@@ -50,9 +48,10 @@ struct SiteMark: Decodable, Sendable, Equatable {
 }
 
 extension ShopPart {
+    /// The tables that the component needs as a part of a site. They stay empty in a standalone shop.
     var siteMigrations: [SQLMigration] {
-        let marks = [SiteMark.migration]
-        let copies = marks + SiteRecords.migrations
+        let marks: [SQLMigration] = [SiteMark.migration] + SiteMark.tlsMigrations
+        let copies: [SQLMigration] = marks + SiteRecords.migrations
         return switch self {
         case .user: copies + [SiteUsers.migration]
         case .auth: copies
@@ -60,6 +59,15 @@ extension ShopPart {
         case .order: copies + [OrderCopies.migration]
         case .cart, .payment: marks
         case .mail, .dashboard: []
+        }
+    }
+
+    /// The tables of `siteMigrations`, for the `local` of a partitioned component. Only partition 1 has rows in them.
+    var siteTables: [String] {
+        switch self {
+        case .inventory: ["shop_site", "apus_crdt_values", "stock_ledger", "lost_stock"]
+        case .order: ["shop_site", "apus_crdt_values", "order_copies", "lost_lines"]
+        default: ["shop_site"]
         }
     }
 

@@ -5,30 +5,18 @@ import ServiceLifecycle
 
 /// Publishes this site's orders, and repairs them after a network partition or a restore.
 extension SiteOrders {
-    private struct Repair: Codable, Sendable {
+    private struct Repair: Codable, Sendable, UserKeyed {
         let chore: OrderCopies.Chore
         let copy: OrderCopy
+
+        var userKey: String { copy.order.userID }
     }
 
     /// Only the buyer's partition can tell whether an order is lost.
-    private var repair: PartitionedMethod<Repair, NoContent> {
-        PartitionedMethod(
-            RPCMethod("shop.SiteOrders.Repair", .idempotent), in: partition, service: Orders.name,
-            client: client, key: { $0.copy.order.userID },
-            work: { repair in
-                switch repair.chore {
-                case .check: try await check(repair.copy)
-                case .refund: try await refundDuplicate(repair.copy)
-                }
-                return NoContent()
-            })
-    }
+    private static let repairMethod: RPCMethod<Repair, NoContent> = RPCMethod("shop.SiteOrders.Repair", .idempotent)
 
-    /// Runs the sagas once the inventory has written off what a restore has lost.
-    func delaying(_ sagas: any Service) -> any Service { sagas.starting { try await stockIsKnown.value } }
-
-    func publishRefund(of id: String, in orders: OrderStore, reason: String, restocks: Bool) async throws {
-        guard var found = try await orders.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
+    func publishRefund(of id: String, reason: String, restocks: Bool) async throws {
+        guard var found = try await service.store.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
         found.order.status = .cancelled
         found.order.reason = reason
         try await copies.publish(OrderCopy(found.order, key: found.key, home: site.name, restocks: restocks))
@@ -37,61 +25,56 @@ extension SiteOrders {
     func forget(_ user: String) async throws { try await copies.forget(user) }
     func whyMissing(_ id: String) async throws -> Problem? { try await OrderCopies.whyMissing(id, in: copies.database) }
 
-    func serve(in app: ComponentContext, waitingRoom: WaitingRoom) {
-        app.router.get(RouterPath(LocalSite.path)) { [site] _, _ in try Response.json(site.summary) }
-        var publishing = app.sweeps("replicating orders", at: site) { try await publish(after: $0) }
-        publishing.append(
-            app.repeatingWhileActive("replicating the outcomes of orders", every: RowSweep.interval) {
-                try await publishEnds()
-            })
-        let mending = app.repeatingWhileActive("repairing orders", every: .milliseconds(500)) {
-            // The first partition distributes the repairs of all partitions.
-            guard partition?.number ?? 1 == 1 else { return }
-            try await perform(.check)
-            try await perform(.refund)
-        }
-        let place = PartitionedMethod<Request, Reply>(
-            RPCMethod("shop.SiteOrders.PlaceForwarded"), in: partition, service: Orders.name,
-            client: client, key: { $0.user },
-            work: { request in
-                try await replica.admit()
-                return try await waitingRoom.admit { try await take(request) }
-            })
-        let rpc = RPCService("shop.SiteOrders") { service in
-            service.on(Self.placeMethod) { try await place($0) }
-            if partition != nil {
-                service.on(place.forwarded) { try await place.receive($0) }
-                service.on(repair.forwarded) { try await repair.receive($0) }
+    func serve(in app: ComponentContext) {
+        // Before this, a restored site knows neither its stock nor which of its open orders were cancelled.
+        app.startBackgroundWork { try await stockIsKnown.value }
+        app.serve(Self.placeMethod) { try await take($0) }
+        app.serve(Self.repairMethod) { repair in
+            switch repair.chore {
+            case .check: try await check(repair.copy)
+            case .refund: try await refundDuplicate(repair.copy)
             }
-            service.on(Self.lostMethod) { _ in
-                guard replica.hasCaughtUp else { return Losses() }
-                try await perform(.check)
-                // Reruns are read first, so that an order found lost meanwhile is in one of the two results.
-                let reruns = try await copies.reruns()
-                return Losses(areKnown: true, pieces: try await copies.lostUnits(), reruns: reruns)
-            }
+            return NoContent()
         }
-        app.serve(rpc)
-        app.serve(replica, running: [mending] + publishing)
+        app.inFirstPartition { app.serve(Self.lostMethod) { _ in try await losses() } }
+
+        var loops: [any Service] = OrderScan.services(at: site, in: app) { try await publish(after: $0) }
+        loops.append(
+            site.loop("replicating the outcomes of orders", every: OrderScan.interval, in: app) { try await publishEnds() })
+        // The first partition distributes the repairs of all partitions.
+        if partition?.number == 1 {
+            loops.append(
+                site.loop("repairing orders", every: .milliseconds(500), in: app) {
+                    try await perform(.check)
+                    try await perform(.refund)
+                })
+        }
+        app.serve(replica, running: loops)
+    }
+
+    private func losses() async throws -> Losses {
+        guard replica.hasCaughtUp else { return Losses() }
+        try await perform(.check)
+        // Reruns are read first, so that an order found lost meanwhile is in one of the two results.
+        let reruns: [String] = try await copies.reruns()
+        return Losses(areKnown: true, pieces: try await copies.lostUnits(), reruns: reruns)
     }
 
     private func publish(after last: String) async throws -> [String] {
         let ids: [String] = try await service.store.database.query(
-            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(RowSweep.pageRows)", as: String.self)
+            "SELECT id FROM orders WHERE id > \(last) ORDER BY id LIMIT \(OrderScan.pageRows)", as: String.self)
         let published = try await copies.stages(of: ids)
         try await publish(ids.filter { published[$0] == nil })
         return ids
     }
 
     private func publishEnds() async throws {
-        var ended = try await copies.pending()
-        if let partition { ended = ended.filter { partition.serves($0.value) } }
+        var ended: [String: String] = try await copies.pending().filter { service.store.serves($0.value) }
+        guard !ended.isEmpty else { return }
         // An open order can end at any time, without a request.
-        if !ended.isEmpty { site.activity.record() }
-        if !ended.isEmpty {
-            for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
-        }
-        try await withWaitGroup(atMost: RowSweep.pageRows) { group in
+        site.activity.record()
+        for id in try await service.store.openIDs(upTo: .max) { ended[id] = nil }
+        try await withWaitGroup(atMost: OrderScan.pageRows) { group in
             for id in ended.keys.sorted() { try await group.go { try await publish([id]) } }
         }
     }
@@ -115,7 +98,9 @@ extension SiteOrders {
         var last = ""
         while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
             site.activity.record()
-            for copy in page { _ = try await repair(Repair(chore: chore, copy: copy)) }
+            for copy in page {
+                _ = try await owners.call(Self.repairMethod, Repair(chore: chore, copy: copy), at: .key(copy.order.userID))
+            }
             last = end.order.id
         }
     }
@@ -131,7 +116,7 @@ extension SiteOrders {
         if stage == .pending, copy.stage != .pending {
             // A restored saga runs again, but its customer may have seen the cancellation and placed a new order.
             guard let reason = copy.order.reason, copy.order.status == .cancelled else { return }
-            return try await service.store.recordRejection(reason, of: id)
+            return try await cancel(id, reason: reason)
         }
         if let own, let stage, stage > copy.stage {
             return try await copies.publish(OrderCopy(own, key: copy.key, home: site.name))
@@ -144,6 +129,17 @@ extension SiteOrders {
         guard isLost else { return }
         logger.warning("an order that this site had lost came back from another site", metadata: ["order": "\(id)"])
         if copy.stage == .pending { try await copies.publish(copy.abandoned) }
+    }
+
+    /// Cancels the saga of an open order. The order then ends with `reason`.
+    private func cancel(_ id: String, reason: String) async throws {
+        try await service.store.database.execute(
+            "UPDATE orders SET reason = COALESCE(reason, \(reason)) WHERE id = \(id) AND status = 'pending'")
+        do {
+            try await runs.cancel(RunIdentifier(kind: "order", key: id), reason: "It was cancelled after the backup.")
+        } catch let problem as Problem where problem.status == 409 {
+            // The saga is compensating already, or must complete. The next check sees its outcome.
+        }
     }
 
     /// Refunds a duplicate order. The cart is not restored, because the original order has bought it.

@@ -15,7 +15,6 @@ extension SiteOrders {
     }
 
     /// As `OrderService.order`. A copy has no steps and no address.
-    @inline(never)
     func order(_ id: String, of user: String, waiting wait: Duration) async throws -> OrderAPI.OrderResponse {
         let time: TimeSource = .continuous
         let limit = time.now() + wait
@@ -29,7 +28,7 @@ extension SiteOrders {
             }
             // Only the copy is polled from here on, so the partition pass is no longer needed.
             PartitionPass.current?.end()
-            try await time.sleep(for: RowSweep.interval)
+            try await time.sleep(for: OrderScan.interval)
         }
         // The order is read from the database, because a confirmed order may since have been refunded as a duplicate.
         var view: OrderAPI.OrderResponse = try await service.storedOrder(

@@ -6,7 +6,7 @@ import ApusSites
 
 /// A site's order service. It forwards an order to its customer's home site, and reads remote orders from copies.
 struct SiteOrders: SharedOrders {
-    struct Request: Codable, Sendable {
+    struct Request: Codable, Sendable, UserKeyed {
         let user: String
         /// Empty for an order without a card.
         let card: String
@@ -15,6 +15,8 @@ struct SiteOrders: SharedOrders {
         var cart: [UInt8] = []
         var condition: CartCondition?
         var address: Address?
+
+        var userKey: String { user }
     }
 
     struct Reply: Codable, Sendable {
@@ -41,7 +43,9 @@ struct SiteOrders: SharedOrders {
     let logger: Logger
     let stockIsKnown = Signal<Void>()
     let partition: Partition?
-    let client: ServiceClient
+    let runs: ComponentRuns
+    /// This component, in the partition of any buyer.
+    let owners: Peer
     private let carts: Peer
     private let users: Peer
     private let homes: LocalCache<String, String> = LocalCache(maxWeight: 100_000)
@@ -49,8 +53,12 @@ struct SiteOrders: SharedOrders {
     var site: LocalSite { replica.site }
 
     init(_ app: ComponentContext, at site: LocalSite, service: OrderService) {
-        (self.service, client, logger) = (service, app.client, app.logger)
-        (carts, users) = (app.optionalPeer(Carts.self), app.optionalPeer(Users.self))
+        self.service = service
+        logger = app.logger
+        runs = app.runs
+        owners = app.optionalPeer(Orders.self)
+        carts = app.optionalPeer(Carts.self)
+        users = app.optionalPeer(Users.self)
         partition = app.partition
         copies = OrderCopies(app, at: site)
         replica = SiteReplica(
@@ -70,20 +78,15 @@ struct SiteOrders: SharedOrders {
     }
 
     /// - Throws: as `OrderService.place`; `Problem` 503 if the home site does not respond.
-    @inline(never)
     func place(
-        user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?,
-        waitingRoom: WaitingRoom
-    )
-        async throws
-        -> OrderService.Placement
-    {
+        user: String, card: CardNumber?, to address: Address?, key: IdempotencyKey?, if condition: CartCondition?
+    ) async throws -> OrderService.Placement {
         var request = Request(
             user: user, card: card?.digits ?? "", key: key?.text, condition: condition, address: address)
         guard let other = try await destination(of: request, key: key) else {
-            return try await waitingRoom.admit { [request] in try await take(request).placement }
+            return try await take(request).placement
         }
-        request.cart = try await carts.callIfPresent(SiteCarts.pack, user) ?? []
+        request.cart = try await carts.call(SiteCarts.pack, Buyer(userID: user))
         // The rest needs none of the partition's rows, and a slow site must not delay a resharding.
         PartitionPass.current?.end()
         let reply: Reply
@@ -106,6 +109,7 @@ struct SiteOrders: SharedOrders {
 
     /// Takes the order here, unless a site is known to have taken it.
     func take(_ request: Request) async throws -> Reply {
+        try await replica.admit()
         defer { site.activity.record() }
         let key = request.key.flatMap(IdempotencyKey.init)
         let card: CardNumber? = CardNumber(request.card)
@@ -117,10 +121,8 @@ struct SiteOrders: SharedOrders {
         }
         // The audit and the mails need the account.
         _ = try await home(of: request.user)
-        if !request.cart.isEmpty,
-            try await carts.callIfPresent(SiteCarts.merge, .init(userID: request.user, request: request.cart)) == nil
-        {
-            throw site.notCaughtUp
+        if !request.cart.isEmpty {
+            _ = try await carts.call(SiteCarts.merge, SiteCarts.Packed(userID: request.user, counters: request.cart))
         }
         var placement: OrderService.Placement
         do {
@@ -130,7 +132,7 @@ struct SiteOrders: SharedOrders {
             where ["empty-cart", "cart-changed"].contains(problem.slug) && !site.reachable.isEmpty
         {
             // The cart may have been changed at another site a moment ago.
-            _ = try await carts.callIfPresent(ShopPart.cart.replicaID.catchUp, NoContent())
+            _ = try await carts.call(ShopPart.cart.replicaID.catchUp)
             placement = try await service.place(
                 user: request.user, card: card, to: request.address, key: key, if: request.condition)
         }

@@ -18,13 +18,9 @@ struct SiteStock: Sendable {
     let store: CRDTStore<Entries>
     private let name: String
     private let database: any SQLDatabase
-    private let isPartitioned: Bool
 
     /// - Parameter onMerge: is called with each product whose ledger arrives from another site.
-    init(
-        _ app: ComponentContext, at site: LocalSite, isPartitioned: Bool, onMerge: @escaping @Sendable (String) -> Void
-    ) {
-        self.isPartitioned = isPartitioned
+    init(_ app: ComponentContext, at site: LocalSite, onMerge: @escaping @Sendable (String) -> Void) {
         name = site.name
         database = app.database
         store = app.store(at: site) { [logger = app.logger] product, entries, incoming, change in
@@ -37,23 +33,22 @@ struct SiteStock: Sendable {
             {
                 logger.warning("dropped a pending stock change after a restore", metadata: ["product": "\(product)"])
             }
-            try ledger.apply(to: product, at: site.name, isLender: isPartitioned, change.connection)
+            try ledger.apply(to: product, at: site.name, change.connection)
             onMerge(product)
         }
     }
 
     func read(_ ids: [String]) async throws -> Snapshot {
         try await database.read {
-            (try CatalogRow.read(ids, isPartitioned: isPartitioned, $0), try StockLedger.read($0, among: ids))
+            (try CatalogRow.read(ids, $0), try StockLedger.read($0, among: ids))
         }
     }
 
     /// Enters this site into the ledgers of the products that had stock before the data became a site.
     func enterExistingStock() async throws {
-        let isLent: SQLQuery = isPartitioned ? "OR id IN (SELECT product_id FROM stock_loans WHERE lent > 0)" : ""
         let rows = try await database.query(
             """
-            SELECT id FROM products WHERE (initial > 0 \(isLent))
+            SELECT id FROM products WHERE (initial > 0 OR id IN (SELECT product_id FROM stock_loans WHERE lent > 0))
                 AND NOT EXISTS (SELECT 1 FROM stock_ledger WHERE product_id = products.id AND entry = \(name))
             """)
         try await change(rows.map { try $0.decode(at: 0) }) { _, _, _ in (name, 0) }
@@ -82,7 +77,7 @@ struct SiteStock: Sendable {
                     INSERT INTO lost_stock (product_id, pieces) VALUES (\(id), \(count))
                     ON CONFLICT (product_id) DO UPDATE SET pieces = excluded.pieces WHERE excluded.pieces > lost_stock.pieces
                     """)
-                try StockLedger.limitToShare(id, at: name, isLender: isPartitioned, connection)
+                try StockLedger.limitToShare(id, at: name, connection)
             }
         }
     }
@@ -108,7 +103,7 @@ struct SiteStock: Sendable {
     private func changeLedger(of id: String, _ decide: @escaping Decision) async throws {
         try await store.update(id, .eventual) { entries, change in
             let connection = change.connection
-            guard let row = try CatalogRow.read([id], isPartitioned: isPartitioned, connection)[id] else {
+            guard let row = try CatalogRow.read([id], connection)[id] else {
                 throw InventoryService.noSuchProduct
             }
             let ledger = StockLedger(entries)
@@ -118,7 +113,7 @@ struct SiteStock: Sendable {
             }
             let (entry, units) = try decide(StockLedger(entries), row, connection)
             if units != 0 { entries.update(entry) { $0.add(units, at: change.replica) } }
-            try StockLedger(entries).apply(to: id, at: name, isLender: isPartitioned, connection)
+            try StockLedger(entries).apply(to: id, at: name, connection)
         }
     }
 

@@ -1,11 +1,9 @@
 import ApusApp
 import ApusCRDT
-import ApusChannels
 import ApusConsistency
 import ApusPrimitives
 import ApusSecurity
 import ApusSites
-import ServiceLifecycle
 
 /// Records by key, each as JSON.
 typealias SiteRecords = CRDTStore<MVRegister<Bytes>>
@@ -14,6 +12,8 @@ extension ShopPart {
     static let siteStores: [(part: ShopPart, name: String)] = [
         (.user, "users"), (.auth, "sessions"), (.cart, "carts"), (.inventory, "stock"), (.order, "orders"),
     ]
+
+    var component: any Component.Type { Shop.components.filter { $0.name == rawValue }[0] }
 
     var replicaID: SiteReplica.ID { SiteReplica.ID(application: "shop", component: rawValue) }
 
@@ -39,15 +39,5 @@ extension ComponentContext {
             peers: site.network.peers(), settings: part.siteStoreSettings,
             milliseconds: { [clock] in clock.milliseconds }, logger: logger,
             merging: merging)
-    }
-
-    /// Returns the services of a `RowSweep` that waits at the end of a pass while all sites are idle.
-    func sweeps(_ name: String, at site: LocalSite, page: @escaping RowSweep.Page) -> [any Service] {
-        RowSweep.services(name, of: self, firstID: Identifiers.first) { last in
-            let start: MonotonicTime = TimeSource.continuous.now()
-            let ids: [String] = try await page(last)
-            if ids.count < RowSweep.pageRows { try await site.activity.wait(since: start) }
-            return ids
-        }
     }
 }

@@ -2,8 +2,7 @@ import ApusApp
 import ApusPlacement
 import ApusStock
 
-/// The ledger of the sites in the inventory's database. With `isLender`, that is the database of the home partition, and the site's
-/// share covers all its partitions.
+/// The ledger of the sites, in the database of the home partition. A site's share covers all its partitions.
 extension StockLedger {
     static let migration = SQLMigration(
         "shares", group: "shop-site",
@@ -30,7 +29,7 @@ extension StockLedger {
     }
 
     /// Stores the entries, and makes the product's row show the site's share.
-    func apply(to product: String, at site: String, isLender: Bool = false, _ connection: any SQLConnection) throws {
+    func apply(to product: String, at site: String, _ connection: any SQLConnection) throws {
         for (entry, units) in entries.sorted(by: <) {
             try connection.execute(
                 """
@@ -38,30 +37,27 @@ extension StockLedger {
                 ON CONFLICT (product_id, entry) DO UPDATE SET pieces = excluded.pieces
                 """)
         }
-        try showShare(of: product, at: site, isLender: isLender, connection)
+        try showShare(of: product, at: site, connection)
     }
 
     /// Returns the table whose rows show the share of `site`.
-    static func table(at site: String, isLender: Bool = false) -> StockTable {
-        var table: StockTable = InventoryStore.table(isLender: isLender)
-        table.afterReturn = { try limitToShare($0, at: site, isLender: isLender, $1) }
+    static func table(at site: String) -> StockTable {
+        var table: StockTable = InventoryStore.table
+        table.afterReturn = { try limitToShare($0, at: site, $1) }
         return table
     }
 
     /// After a restore, a site may have reserved more than its share. Returned units cover that before they go on sale.
-    static func limitToShare(
-        _ product: String, at site: String, isLender: Bool = false, _ connection: any SQLConnection
-    ) throws {
-        try read(connection, among: [product])[product]?.showShare(
-            of: product, at: site, isLender: isLender, connection)
+    static func limitToShare(_ product: String, at site: String, _ connection: any SQLConnection) throws {
+        try read(connection, among: [product])[product]?.showShare(of: product, at: site, connection)
     }
 
     /// Sets the product's row to the site's share. It does nothing until the site has an entry in the ledger.
-    func showShare(of product: String, at site: String, isLender: Bool, _ connection: any SQLConnection) throws {
+    func showShare(of product: String, at site: String, _ connection: any SQLConnection) throws {
         guard entries[site] != nil else { return }
         let lost: Int64 = try connection.queryValue("SELECT pieces FROM lost_stock WHERE product_id = \(product)") ?? 0
         var initial = share(of: site) - lost
-        if isLender, let pool = try InventoryStore.table().pools(of: product, connection)[product] {
+        if let pool = try InventoryStore.table.pools(of: product, connection)[product] {
             let local: Int64 = try connection.queryValue("SELECT initial FROM products WHERE id = \(product)") ?? 0
             initial -= pool.supply - local
         }

@@ -44,8 +44,7 @@ final class StockShares: SharedSupply {
     private let rotations: [String: StockRotation]
     private let database: any SQLDatabase
     private let orders: Peer
-    /// Nil for a site without partitions.
-    private let recall: StockRecall?
+    private let recall: StockRecall
     /// The available units that each site last reported.
     private let elsewhere = Locked<[String: [String: Int64]]>([:])
     /// By product: when the last borrowing ended, and what it returned.
@@ -58,12 +57,12 @@ final class StockShares: SharedSupply {
     /// `SiteOrders.Losses.reruns`. Until they have ended, no other order and no other site gets a unit.
     private let reruns = Locked<Set<String>>([])
 
-    init(_ app: ComponentContext, at site: LocalSite, recall: StockRecall?) {
+    init(_ app: ComponentContext, at site: LocalSite, recall: StockRecall) {
         self.recall = recall
         (self.site, database, orders) = (site, app.database, app.optionalPeer(Orders.self))
         let rotations = Dictionary(uniqueKeysWithValues: site.others.map { ($0, StockRotation()) })
         self.rotations = rotations
-        stock = SiteStock(app, at: site, isPartitioned: recall != nil) { product in
+        stock = SiteStock(app, at: site) { product in
             for rotation in rotations.values { rotation.note([product]) }
         }
     }
@@ -72,19 +71,17 @@ final class StockShares: SharedSupply {
         let replica = SiteReplica(
             stock.store, id: app.part.replicaID, at: site, logger: app.logger,
             prepare: { try await self.settle() })
-        let rounds =
-            rotations.map { other, rotation in
-                app.repeatingWhileActive("rebalancing stock with \(other)", every: Self.interval) { [self] in
-                    if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
-                }
-            } + [app.repeatingWhileActive("settling stock", every: Self.interval) { try await self.settle() }]
-        app.serve(RPCService("shop.StockShares") { $0.on(Self.askMethod) { try await self.handle($0) } })
-        let catalog = SiteCatalog(
-            siteName: site.name, database: database, isPartitioned: recall != nil, clock: app.clock)
-        var services: [any Service] = catalog.services(of: app, at: site)
-        services += rounds.map { $0.starting(after: replica.waitUntilReady) }
-        app.serve(catalog.rpc)
-        app.serve(replica, running: services, allowsStaleRead: { await catalog.allowsStaleRead(of: $0) })
+        var rounds: [any Service] = rotations.map { other, rotation in
+            site.loop("rebalancing stock with \(other)", every: Self.interval, in: app) { [self] in
+                if site.reachable.contains(other) { _ = try await ask(other, about: rotation.next(in: database)) }
+            }
+        }
+        rounds.append(site.loop("settling stock", every: Self.interval, in: app) { try await self.settle() })
+        // The job that applies pending stock would use up its attempts while the site has no majority.
+        app.startBackgroundWork { [settling] in try await settling.value }
+        app.inFirstPartition { app.serve(Self.askMethod) { try await self.handle($0) } }
+        SiteCatalog(siteName: site.name, database: database, clock: app.clock).serve(in: app, at: site)
+        app.serve(replica, running: rounds.map { $0.starting(after: replica.waitUntilReady) })
     }
 
     func applyPending(_ ids: [String]) async throws { try await stock.applyPending(ids) }
@@ -219,9 +216,9 @@ final class StockShares: SharedSupply {
                 return (StockLedger.gift(from: giver, to: taker), min(shelf, gift(ledger, row)))
             }
         }
-        let pools = try await recall?.pools(among: Array(wanted.keys)) ?? [:]
+        let pools = try await recall.pools(among: Array(wanted.keys))
         let lent = pools.filter { wanted[$0.key, default: 0] > $0.value.available && $0.value.availableElsewhere > 0 }
-        guard let recall, !lent.isEmpty else { return try await transfer() }
+        guard !lent.isEmpty else { return try await transfer() }
         try await recall.withAllUnits(of: Set(lent.keys), transfer)
     }
 
