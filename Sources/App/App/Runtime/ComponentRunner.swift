@@ -15,7 +15,8 @@ struct ComponentRunner: Service {
         guard let place = parts.services.firstIndex(where: { driver($0) != nil }) else { return parts.services }
         var services: [any Service] = parts.services.filter { driver($0) == nil }
         let drivers: [any RunDriver] = parts.services.compactMap(driver)
-        services.insert(ComponentRunner(runner: runner, drivers: drivers, conditions: parts.runnerConditions), at: place)
+        services.insert(
+            ComponentRunner(runner: runner, drivers: drivers, conditions: parts.runnerConditions), at: place)
         return services
     }
 

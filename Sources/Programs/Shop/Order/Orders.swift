@@ -3,7 +3,8 @@ import ApusApp
 /// Takes orders, and sees them through. `OrderService` has the way of an order, from its request to its mail.
 struct Orders: Component {
     static let name: String = "order"
-    static let migrations: [SQLMigration] = OrderStore.migrations + BackgroundTables.migrations + ShopPart.order.siteMigrations
+    static let migrations: [SQLMigration] =
+        OrderStore.migrations + BackgroundTables.migrations + ShopPart.order.siteMigrations
     static let partitionKey: PartitionKey? = .user(
         tables: ["order_drafts": "user_id", "order_addresses": "user_id", "unpaid_orders": "user_id"],
         groups: [

@@ -109,7 +109,8 @@ struct OrderCopies: Sendable {
 
     /// Returns the next copies with this chore, by ID, at most `OrderScan.pageRows`.
     func copies(toDo chore: Chore, after id: String) async throws -> [OrderCopy] {
-        try await copies("chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(OrderScan.pageRows)")
+        try await copies(
+            "chore IS NOT NULL AND chore = \(chore) AND id > \(id) ORDER BY id LIMIT \(OrderScan.pageRows)")
     }
 
     /// Returns the orders that came back as confirmed and are not checked yet. One that a restored backup has as

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPrimitives
+import ApusSecurity
 import ApusSites
 import ServiceLifecycle
 

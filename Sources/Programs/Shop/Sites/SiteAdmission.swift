@@ -31,7 +31,9 @@ final class SiteAdmission: Service {
         if site.network.drill == .fail { throw site.unavailable("is down for a drill") }
         guard !isOpen.withLock({ $0 }) else { return }
         var allowsStaleRead: Bool = false
-        if isBrowsing { allowsStaleRead = (try? await app.peer(Inventory.self).call(SiteCatalog.isSharedMethod)) == true }
+        if isBrowsing {
+            allowsStaleRead = (try? await app.peer(Inventory.self).call(SiteCatalog.isSharedMethod)) == true
+        }
         let wait: Duration = allowsStaleRead ? staleReadsBegin - TimeSource.continuous.now() : SiteReplica.timeout
         if wait > .zero { try? await Deadline.within(wait) { [opening] in try await opening.value } }
         guard allowsStaleRead || isOpen.withLock({ $0 }) else { throw site.notCaughtUp }

@@ -21,7 +21,9 @@ struct SiteCatalog: Sendable {
     func serve(in app: ComponentContext, at site: LocalSite) {
         app.inFirstPartition {
             app.serve(Self.changesMethod) { InventoryAPI.ProductList(products: try await changes(after: $0)) }
-            app.serve(Self.isSharedMethod) { _ in try await !database.query("SELECT 1 FROM stock_ledger LIMIT 1").isEmpty }
+            app.serve(Self.isSharedMethod) { _ in
+                try await !database.query("SELECT 1 FROM stock_ledger LIMIT 1").isEmpty
+            }
         }
         let fetching: [any Service] = site.others.map { other in
             site.loop("replicating the catalog of \(other)", every: Self.interval, in: app) {
@@ -35,8 +37,10 @@ struct SiteCatalog: Sendable {
         }
         // Commands such as `shop products` write to the database from another process, which cannot notify this one.
         let lastRevision: Locked<Int64> = Locked(0)
-        let check = PeriodicWork(name: "checking the catalog for changes", pause: { Self.interval }, logger: app.logger) {
-            let revision: Int64 = try await database.query("SELECT COALESCE(MAX(revision), 0) FROM products")[0].decode(at: 0)
+        let check = PeriodicWork(name: "checking the catalog for changes", pause: { Self.interval }, logger: app.logger)
+        {
+            let revision: Int64 = try await database.query("SELECT COALESCE(MAX(revision), 0) FROM products")[0].decode(
+                at: 0)
             let previous: Int64 = lastRevision.withLock { exchange(&$0, with: revision) }
             if revision != previous { site.activity.record() }
         }

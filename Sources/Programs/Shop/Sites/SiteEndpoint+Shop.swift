@@ -19,7 +19,10 @@ extension SiteEndpoint {
         }
         let methods: [SiteMethod] =
             ShopPart.siteStores.map { passing(SiteRecords.changesMethod(of: $0.name), to: $0.part) }
-            + [place, passing(StockShares.askMethod, to: .inventory), passing(SiteCatalog.changesMethod, to: .inventory)]
+            + [
+                place, passing(StockShares.askMethod, to: .inventory),
+                passing(SiteCatalog.changesMethod, to: .inventory),
+            ]
         let namespaces = Dashboard.settings.map(\.component) + [LivePolicies.namespace]
         return SiteEndpoint(
             site.network, index: index, store: app.store, exposing: methods,

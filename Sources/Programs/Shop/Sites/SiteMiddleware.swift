@@ -1,4 +1,5 @@
 import ApusApp
+import ApusSiteHealth
 import ApusSites
 import HTTPTypes
 
@@ -22,7 +23,9 @@ struct SiteMiddleware: RouterMiddleware {
         if !isRead { site.activity.record() }
         defer { if !isRead { site.activity.record() } }
         do {
-            if !Self.statusPaths.contains(path) { try await admission.admit(isBrowsing: isRead && Self.isCatalog(path)) }
+            if !Self.statusPaths.contains(path) {
+                try await admission.admit(isBrowsing: isRead && Self.isCatalog(path))
+            }
             var response: Response = try await next(request, context)
             response.headers[Self.header] = label
             return response

@@ -16,7 +16,9 @@ extension SiteOrders {
     private static let repairMethod: RPCMethod<Repair, NoContent> = RPCMethod("shop.SiteOrders.Repair", .idempotent)
 
     func publishRefund(of id: String, reason: String, restocks: Bool) async throws {
-        guard var found = try await service.store.database.transaction({ try OrderStore.find(id, in: $0) }) else { return }
+        guard var found = try await service.store.database.transaction({ try OrderStore.find(id, in: $0) }) else {
+            return
+        }
         found.order.status = .cancelled
         found.order.reason = reason
         try await copies.publish(OrderCopy(found.order, key: found.key, home: site.name, restocks: restocks))
@@ -40,7 +42,9 @@ extension SiteOrders {
 
         var loops: [any Service] = OrderScan.services(at: site, in: app) { try await publish(after: $0) }
         loops.append(
-            site.loop("replicating the outcomes of orders", every: OrderScan.interval, in: app) { try await publishEnds() })
+            site.loop("replicating the outcomes of orders", every: OrderScan.interval, in: app) {
+                try await publishEnds()
+            })
         // The first partition distributes the repairs of all partitions.
         if partition?.number == 1 {
             loops.append(
@@ -99,7 +103,8 @@ extension SiteOrders {
         while case let page = try await copies.copies(toDo: chore, after: last), let end = page.last {
             site.activity.record()
             for copy in page {
-                _ = try await owners.call(Self.repairMethod, Repair(chore: chore, copy: copy), at: .key(copy.order.userID))
+                _ = try await owners.call(
+                    Self.repairMethod, Repair(chore: chore, copy: copy), at: .key(copy.order.userID))
             }
             last = end.order.id
         }

@@ -6,7 +6,8 @@ import ApusSecurity
 struct Users: Component {
     static let name: String = "user"
     static let migrations: [SQLMigration] =
-        UserStore.migrations + BackgroundTables.migrations + [AccountJobs.oldRowsMigration] + ShopPart.user.siteMigrations
+        UserStore.migrations + BackgroundTables.migrations + [AccountJobs.oldRowsMigration]
+        + ShopPart.user.siteMigrations
     static let callPolicy: ResiliencePolicy.Configuration = .calls
 
     static func build(_ app: ComponentContext) throws {

@@ -1,5 +1,6 @@
 import ApusApp
 import ApusPrimitives
+import ApusSecurity
 import Testing
 
 @testable import shop
