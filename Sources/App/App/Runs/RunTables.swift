@@ -14,7 +14,7 @@ enum RunTables {
             var found: [RunSummary] = []
             repeat {
                 let listing: RunListing = try await runs.list(page)
-                for run in listing.runs where try await database.owns(run.reference) { found.append(run) }
+                for run in listing.runs where database.owns(run.reference) { found.append(run) }
                 page.before = listing.next
                 paused += listing.pausedKinds.map { [database.stored.schema.name, $0] }.filter { !paused.contains($0) }
             } while page.before != nil && found.count < query.limit
