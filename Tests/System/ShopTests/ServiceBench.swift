@@ -34,8 +34,12 @@ struct ServiceBench: Sendable {
 
     let url: String
     private let privateURL: String
+    let directory: URL
+    private let data: AppData
 
     var port: Int { URL(string: url)?.port ?? 0 }
+
+    func database(_ part: ShopPart) -> ComponentDatabase { data.databases(of: part.rawValue)[0] }
 
     static func run(variables: [String: String] = [:], _ body: (ServiceBench) async throws -> Void) async throws {
         let directory = try TemporaryDirectory()
@@ -54,7 +58,10 @@ struct ServiceBench: Sendable {
             var failure: (any Error)?
             do {
                 for announcement in shop.announcements { _ = try await announcement() }
-                try await body(ServiceBench(url: shop.url, privateURL: shop.runtime.hosts[0].boundAddress.url))
+                let bench = try await ServiceBench(
+                    url: shop.url, privateURL: shop.runtime.hosts[0].boundAddress.url, directory: directory.url,
+                    data: shop.runtime.data)
+                try await body(bench)
             } catch {
                 failure = error
             }

@@ -88,7 +88,7 @@ struct ProcessFlags: VariableFlags {
     var mailFrom: String?
     @Option(
         help: .shop(
-            "where", "Cache the catalogue, carts and token checks: off, memory, redis (REDIS_URL), or a redis:// URL.",
+            "where", "Cache the catalogue and carts: off, memory, redis (REDIS_URL), or a redis:// URL.",
             "SHOP_CACHE", default: "off"))
     var cache: String?
     @Option(help: .shop("rows|crdt", "A crdt merges carts with other replicas.", "SHOP_CARTS", default: "rows"))

@@ -8,12 +8,4 @@ extension ServiceContext {
         }
         return id
     }
-
-    /// Returns a path parameter as a product's ID in its normal form, or throws `Problem` 404.
-    func productID(_ name: String) throws -> String {
-        guard let id = parameters.get(name).flatMap(ProductID.normalized) else {
-            throw InventoryService.noSuchProduct
-        }
-        return id
-    }
 }

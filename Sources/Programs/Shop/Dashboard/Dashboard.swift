@@ -56,7 +56,7 @@ struct Dashboard: Component {
             router.put("/internal/stock/:product") { request, context in
                 let change = try await request.decodeStrictly(as: StockChange.self, context: context)
                 let restock = InventoryAPI.Restock(
-                    productID: try context.productID("product"), available: change.available)
+                    productID: try ProductID.inPath(context.parameters.require("product")), available: change.available)
                 return try Response.json(try await overview.inventory.call(InventoryRPC.restock, restock))
             }
         }

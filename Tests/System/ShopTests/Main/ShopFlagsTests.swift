@@ -92,7 +92,7 @@ struct ShopFlagsTests {
         (["--instances", "order=2"], "--instances: order has one instance for each partition"),
         (["--only", "cart,order"], "--only: a process runs all or none of cart,inventory,payment,order"),
         (["--log-level", "loud"], "--log-level: \"loud\" is not one of trace"),
-        (["--cors-origins", "https://a.example,b.example"], "--cors-origins: CORS origins: 'b.example' has no scheme"),
+        (["--cors-origins", "https://a.example,b.example"], "--cors-origins: 'b.example' is not like https://"),
         (["--number", "2"], "--number: multiple processes need a shared control plane"),
         (["--endpoints", "a:1,,b:2"], "--endpoints: '' is not an endpoint"),
         (["--endpoints", "a:1", "--cert", "c"], "--cert: --cert and --key must be set together"),
