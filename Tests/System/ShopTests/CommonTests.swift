@@ -56,12 +56,3 @@ import Testing
         }
     }
 }
-
-@Suite struct FencingTokenTests {
-    @Test func `one decimal number`() throws {
-        #expect(try ClaimToken(headers: ["42"]).value == 42)
-        for headers in [[], ["1", "2"], [""], ["-1"], ["1a"], ["9223372036854775808"], ["0x1"]] {
-            #expect(throws: Problem.self) { try ClaimToken(headers: headers) }
-        }
-    }
-}

@@ -1,4 +1,5 @@
 import ApusApp
+import ApusCoordination
 import ApusHosting
 import ApusPrimitives
 import AsyncHTTPClient

@@ -36,7 +36,8 @@ struct OrderMailTests {
             let user = try #require(try await users.account(email: "ada@example.org")).id
             _ = try await users.update(user) { $0.setMerchant(true, now: 1) }
             func orderMugs(_ quantity: Int64, expectedTotal: Int64? = nil) async throws -> String {
-                _ = try await bench.call("PUT", "/cart/enamel-mug", token: token, json: ["quantity": .integer(quantity)])
+                _ = try await bench.call(
+                    "PUT", "/cart/enamel-mug", token: token, json: ["quantity": .integer(quantity)])
                 let address = Address(name: "Ada", street: "Eaves 1", postalCode: "3011", city: "Bern", country: "CH")
                 let order = OrderRequest(
                     cardNumber: TestCard.approves.rawValue, expectedTotal: expectedTotal, address: address)
