@@ -91,7 +91,7 @@ struct CatalogEditorTests {
         var sites: [SiteCatalog] = []
         for name in ["a", "b", "c"] {
             let database = try await engine.database(InventoryStore.migrations + ShopPart.inventory.siteMigrations)
-            sites.append(SiteCatalog(siteName: name, database: database, isPartitioned: false, clock: clock.clock))
+            sites.append(SiteCatalog(siteName: name, database: database, clock: clock.clock))
         }
         let editors = sites.map { CatalogEditor(database: $0.database, clock: clock.clock, hasSharedSupply: true) }
         try await editors[0].apply(ProductChange.samples(510))

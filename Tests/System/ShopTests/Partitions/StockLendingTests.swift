@@ -77,7 +77,8 @@ struct StockLendingTests {
 
     @Test func `a repeated order finds its reservation of the last unit`() async throws {
         try await LendingInventories.run(stock: 1) { shop in
-            for _ in 0..<2 { #expect(try await shop.reserve("A", at: 2) == .held) }
+            let results = try await [shop.reserve("A", at: 2), shop.reserve("A", at: 2)]
+            #expect(results == [.held, .held])
             #expect(shop.requests.withLock { $0.flatMap(\.demands).count } == 1)
         }
     }
@@ -195,7 +196,7 @@ struct StockLendingTests {
             let database = shop[1].store.database
             try await database.migrate([StockLedger.migration])
             try await database.transaction {
-                try StockLedger(entries: ["a": 60, "a>b": 5]).apply(to: product, at: "a", isLender: true, $0)
+                try StockLedger(entries: ["a": 60, "a>b": 5]).apply(to: product, at: "a", $0)
             }
             #expect(try await shop.audit() == [55, 0, 0])
         }
