@@ -128,8 +128,8 @@ extension LiveTests {
         }
 
         @Test(.timeLimit(.minutes(5)))
-        func `a partitioned site reshards, and after a restore writes off only the order that it lost`() async throws {
-            let sites = try await LiveSites(environments: ["a": ["SHOP_PARTITIONED": "1"]])
+        func `a site reshards, and after a restore writes off only the order that it lost`() async throws {
+            let sites = try await LiveSites()
             try await sites.start()
             var buyers: [Customer] = []
             for number in 0..<3 {
@@ -255,8 +255,10 @@ extension LiveTests {
             let ada = try await Customer("ada", client: .shared, url: sites.a.url)
             let bob = try await Customer("bob", client: .shared, url: sites.b.url)
             let eve = try await Customer("eve", client: .shared, url: sites.a.url)
+            let joe = try await Customer("joe", client: .shared, url: sites.a.url)
             let orders = [
                 (eve, "nest-box", 1, TestCard.isSlow), (eve, "wind-vane", 1, .isSlow), (ada, Self.print, 8, .approves),
+                (joe, "star-map", 1, .approves),
             ]
             for (buyer, product, units, card) in orders {
                 try await eventually { try await buyer.get("/cart").decode(Customer.Cart.self).lines.isEmpty }
@@ -266,6 +268,11 @@ extension LiveTests {
             let backup = sites.directory.file("backup")
             try await LiveShop.expect(0, "verified", "backup", "--data", sites.a.data, "--to", backup)
             try await eventually { try await ada.at(sites.b).orders().map(\.status) == ["confirmed"] }
+            // Joe's order is waiting in the backup too. It must not be charged again.
+            try await eventually { try await joe.orders().map(\.status) == ["confirmed"] }
+            let refunded = try #require(await joe.orders().first)
+            try await LiveShop.expect(0, "refund", "orders", "refund", refunded.id, "--data", sites.a.data)
+            try await eventually { try await joe.at(sites.b).orders().map(\.status) == ["cancelled"] }
 
             try await sites.a.kill()
             try FileManager.default.removeItem(atPath: sites.a.data)
@@ -274,6 +281,7 @@ extension LiveTests {
             #expect(try await bob.buy(3, Self.print, key: "too-many").status == "cancelled")
             let last = try await Customer("last", client: .shared, url: sites.a.url)
             #expect(try await last.buy(2, Self.print, key: "last").status == "confirmed")
+            try await LiveShop.expect(0, "Status: cancelled", "orders", "show", refunded.id, "--data", sites.a.data)
             try await sites.audit()
         }
     }

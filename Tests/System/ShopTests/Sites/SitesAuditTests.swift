@@ -49,7 +49,7 @@ struct SitesAuditTests {
     @Test func `a copy may lag behind a refund`() throws {
         let found = try audit { _, b in
             b.records.orders = [order("B", key: "b", status: "cancelled")]
-            b.records.refunds["B"] = .init(isOpen: false, phase: nil)
+            b.records.refunds["B"] = .init(isOpen: false)
         }
         #expect(found == [])
     }

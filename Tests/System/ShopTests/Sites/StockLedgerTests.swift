@@ -36,26 +36,19 @@ struct StockLedgerTests {
     }
 
     /// The backup has 5 units reserved, and the site's share is 20.
-    @Test(arguments: [(0, 20), (18, 2), (20, 0), (30, 0)], [false, true])
-    func `a reservation of the backup gives back only what lost orders have left`(
-        units: (lost: Int64, left: Int64), expires: Bool
-    ) async throws {
+    @Test(arguments: [(0, 20), (18, 2), (20, 0), (30, 0)])
+    func `a reservation of the backup gives back only what lost orders have left`(lost: Int64, left: Int64) async throws {
         let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
         let store = InventoryStore(database: database, table: StockLedger.table(at: "a"))
         let product = Catalogue.entries[0].id
-        let reserve = ReservationStep.Action.reserve(
-            [.init(productID: product, quantity: 5)], expiresAt: 1, waiting: nil)
-        _ = try await store.run(ReservationStep(action: reserve, orderID: "o", token: 1, now: 0))
+        let reserve = ReservationStep.Action.reserve([.init(productID: product, quantity: 5)], waiting: nil)
+        _ = try await store.run(ReservationStep(action: reserve, orderID: "o", now: 0))
         try await database.transaction { connection in
-            try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(units.lost))")
+            try connection.execute("INSERT INTO lost_stock VALUES (\(product), \(lost))")
             try StockLedger(entries: ["a": 20]).apply(to: product, at: "a", connection)
         }
-        if expires {
-            #expect(try await store.expireReservations(now: 2, limit: 1) == 1)
-        } else {
-            _ = try await store.run(ReservationStep(action: .release, orderID: "o", token: 1, now: 0))
-        }
-        #expect(try await store.products(ids: [product]).first?.available == units.left)
+        _ = try await store.run(ReservationStep(action: .release, orderID: "o", now: 0))
+        #expect(try await store.products(ids: [product]).first?.available == left)
     }
 
     @Test func `rebalancing converges`() {
