@@ -37,7 +37,8 @@ struct StockLedgerTests {
 
     /// The backup has 5 units reserved, and the site's share is 20.
     @Test(arguments: [(0, 20), (18, 2), (20, 0), (30, 0)])
-    func `a reservation of the backup gives back only what lost orders have left`(lost: Int64, left: Int64) async throws {
+    func `a reservation of the backup gives back only what lost orders have left`(lost: Int64, left: Int64) async throws
+    {
         let database = try await Fixtures.database(InventoryStore.migrations + [StockLedger.migration])
         let store = InventoryStore(database: database, table: StockLedger.table(at: "a"))
         let product = Catalogue.entries[0].id
