@@ -83,17 +83,17 @@ struct AccountJobs: Sendable {
         app.job(Self.replicate) { id, _ in try await publish?(id) }
         app.job(Self.erase) { erasure, _ in
             let id: String = erasure.userID
-            // Sessions end first, because they could still add data.
-            if !erasure.isRepetition { try await endSessions(of: id) }
             do {
+                // Sessions end first, because they could still add data.
+                if !erasure.isRepetition { try await endSessions(of: id) }
                 _ = try await orders.call(OrderRPC.forget, Buyer(userID: id))
-            } catch let problem as Problem where problem.status == 409 {
-                // An order is still open. Without a delay, this status would end the job.
+                // No order can put its lines back into the cart any more.
+                _ = try await carts.call(CartRPC.forget, Buyer(userID: id))
+                _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: erasure.addressDigest))
+            } catch let problem as Problem where problem.status < 500 {
+                // An order is still open, or a policy of the mesh needs a repair. Without a delay, the job would end.
                 throw problem.retrying(after: .seconds(1))
             }
-            // No order can put its lines back into the cart any more.
-            _ = try await carts.call(CartRPC.forget, Buyer(userID: id))
-            _ = try await mailer.call(MailRPC.forget, .init(userID: id, addressDigest: erasure.addressDigest))
             guard !erasure.isRepetition else { return }
             // The successor replaces this job, so the hash of the address does not stay in its record.
             try await app.database.transaction { sql in
