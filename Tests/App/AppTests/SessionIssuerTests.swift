@@ -137,9 +137,11 @@ struct SessionIssuerTests {
         defer { withExtendedLifetime(directory) { stored.close() } }
         try await stored.migrate()
         func run(_ arguments: String...) async throws {
-            let parsed = try ClientsCommand<Club>.parseAsRoot(arguments)
-            var command = try #require(parsed as? any AsyncParsableCommand)
-            try await AppVariables(["APUS_DATA": directory.path]).apply { try await command.run() }
+            try await AppVariables(["APUS_DATA": directory.path]).apply {
+                let parsed = try ClientsCommand<Club>.parseAsRoot(arguments)
+                var command = try #require(parsed as? any AsyncParsableCommand)
+                try await command.run()
+            }
         }
         try await run("add", "Report", "--client-credentials", "--scope", "read")
         let client = try #require(try await AuthStore(database: stored.database).clients().first)
