@@ -46,8 +46,7 @@ extension AuditExcerpt {
             sagas.append(Saga(id: try row.decode(at: 0), phase: phase))
         }
         if database.tables.contains("refunds") {
-            // The start that creates the table of jobs also enqueues one for each open refund.
-            let hasJob: SQLQuery = database.tables.contains("apus_workflows") ? Self.hasRefundJob : "1"
+            let hasJob: SQLQuery = try ReleasedOrders.haveJobs(in: connection) ? Self.hasRefundJob : "1"
             for row in try connection.query(
                 """
                 SELECT order_id, refunds.ended_at, \(hasJob), refunds.*

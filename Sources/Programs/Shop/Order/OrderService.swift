@@ -39,6 +39,8 @@ final class OrderService: Sendable {
         app.configureSagas(
             maxConcurrent: settings.maxRunning, overdueSeconds: settings.overdueSeconds,
             retention: try app.dependency(ShopSettings.dependency).retention ?? .seconds(90 * 86_400))
+        // No ID of an order is used twice, so it is kept for as short as the platform allows.
+        app.sagaIDRetention = .seconds(90 * 86_400)
         saga = Self.declareSaga(in: app, carts: carts, inventory: inventory, payments: payments)
         start = saga.batchedStart(key: { $0.order.userID }) { try Self.accept($0, in: $1) }
         self.open = OpenOrders(store: store, maxRunning: settings.maxRunning, time: app.time)

@@ -29,6 +29,11 @@ enum ReleasedOrders {
         },
     ]
 
+    /// Returns whether the open refunds have their jobs. A restore or a move creates only the tables for those.
+    static func haveJobs(in sql: any SQLConnection) throws -> Bool {
+        try sql.queryOne(#"SELECT 1 FROM apus_migrations WHERE "group" = 'order-upgrade'"#) != nil
+    }
+
     /// Adds the upgrade to the schema of the orders.
     static func upgrade(_ schema: inout DatabaseSchema) {
         OrderShards.allow(in: &schema)
