@@ -1,5 +1,6 @@
 import ApusTesting
 import HTTPTypes
+import TestSupport
 import Testing
 
 @testable import shop
@@ -67,6 +68,18 @@ struct CartAPITests {
                 #expect(try set.quantities == (quantity == 0 ? [] : [quantity]))
             }
             #expect(try await add().quantities == [])
+        }
+    }
+
+    @Test func `a start shares a cart that a crash has kept from the store`() async throws {
+        let settings = ShopSettings.dependency.faked(try ShopSettings(AppVariables(["SHOP_CARTS": "crdt"])))
+        try await Shop.test(faking: [settings]) { app in
+            let database = try app.database(of: Carts.self)
+            _ = try await database.transaction {
+                try CartStore.add([.init(userID: "ada", productID: "enamel-mug", quantity: 2)], $0)
+            }
+            try await app.crash(Carts.self)
+            try await eventually { try await database.query("SELECT 1 FROM apus_crdt_values").count == 1 }
         }
     }
 }

@@ -3,6 +3,7 @@ import ApusCRDT
 import ApusConsistency
 import ApusPrimitives
 import ApusSecurity
+import ServiceLifecycle
 
 /// The carts as CRDTs, which merge with those of other replicas.
 ///
@@ -40,8 +41,8 @@ struct CartReplica: Sendable {
     /// After this long without contact to a peer, responses report that the cart may be stale.
     static let maxStaleness: Duration = .seconds(5)
     private static let maxConcurrentAdoptions: Int = 64
-    /// Takes a user's ID.
-    private static let shareJob: JobKind<String> = JobKind("share-cart")
+    /// Calls `counters(of:)` with a user's ID.
+    static let shareJob: JobKind<String> = JobKind("share-cart")
 
     let store: CRDTStore<Counters>
     /// The database of the rows.
@@ -89,7 +90,9 @@ struct CartReplica: Sendable {
     }
 
     /// Adopts the carts that were changed while CRDTs were off, or whose last change has not reached the store.
-    func adoptAll() async throws {
+    func adoptAll() async throws { try await forEachUnsharedCart { try await counters(of: $0) } }
+
+    private func forEachUnsharedCart(_ body: @escaping @Sendable (_ userID: String) async throws -> Void) async throws {
         var last: String = ""
         while true {
             let users: [String] = try await database.query(
@@ -100,7 +103,7 @@ struct CartReplica: Sendable {
                 """, as: String.self)
             guard let end = users.last else { return }
             try await withThrowingDiscardingTaskGroup { group in
-                for user in users { group.addTask { try await counters(of: user) } }
+                for user in users { group.addTask { try await body(user) } }
             }
             last = end
         }
@@ -164,7 +167,7 @@ struct CartReplica: Sendable {
 }
 
 extension CartReplica {
-    /// Creates the replica of a component, and declares its jobs. The caller must run `store`.
+    /// Creates the replica of a component, and declares its adoption. The caller must run `store`.
     init(
         in app: ComponentContext, peers: [CRDTPeer], lag: (@Sendable (Duration) -> Duration)? = nil,
         settings: CRDTStoreSettings = CRDTStoreSettings()
@@ -177,7 +180,17 @@ extension CartReplica {
         self.init(store: store, database: app.database, lag: lag) { user in
             try await app.database.transaction { try app.enqueue(Self.shareJob, user, in: $0) }
         }
-        app.job(Self.shareJob) { [self] user, _ in try await counters(of: user) }
+        // A job keeps its rhythm across restarts, but a crash or a change of `--carts` is just what leaves carts unshared.
+        let adoptionAtStart = ClosureService { [self] in
+            // The job finds the carts for which this fails.
+            try? await cancelWhenGracefulShutdown {
+                try await forEachUnsharedCart { user in
+                    _ = try? await app.withKey(user) { try await counters(of: user) }
+                }
+            }
+            try await gracefulShutdown()
+        }
+        app.run([adoptionAtStart])
         app.every(.seconds(600), "adopt-carts") { [self] in try await adoptAll() }
     }
 }

@@ -151,7 +151,7 @@ final class CartService: Sendable {
             throw Problem(
                 "cart-changed", status: 409, title: "Cart Changed",
                 detail: "Your cart has changed since you placed the order. Please check it and order again.")
-        case .restored: throw Problem("cart-restored", status: 409, title: "Cart Restored", detail: Self.orderAgain)
+        case .restored: throw Problem.rejectedStep("cart-restored", title: "Cart Restored")
         case .retired: throw RetentionGate.orderEnded
         case .foreign: throw Self.foreignOrder
         }
@@ -238,7 +238,5 @@ final class CartService: Sendable {
             version: cart.version)
     }
 
-    private static let orderAgain: String = "We could not complete your order. Please order again."
-    private static let foreignOrder = Problem(
-        "order-of-another-user", status: 409, title: "Order of Another User", detail: orderAgain)
+    private static let foreignOrder: Problem = .rejectedStep("order-of-another-user", title: "Order of Another User")
 }

@@ -54,6 +54,8 @@ struct Carts: Component {
             try await carts.forget(buyer.userID)
             return NoContent()
         }
+        // It is declared without a replica too, because a start with CRDTs may have left a job behind.
+        app.job(CartReplica.shareJob) { user, _ in try await carts.store.replica?.counters(of: user) }
         app.inEachPartition {
             app.serve(CartRPC.records) { try await carts.store.workingRecords.page($0) }
             app.serve(CartRPC.removeRecords) { try await carts.store.workingRecords.remove($0) }

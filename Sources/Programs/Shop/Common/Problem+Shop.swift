@@ -7,6 +7,11 @@ extension Problem {
         detail: "The e-mail address or the password is wrong.",
         headers: ["WWW-Authenticate": #"Bearer realm="shop""#])
 
+    /// The 409 of an order's step whose cause would mean nothing to the buyer, who gets the detail as the order's reason.
+    static func rejectedStep(_ slug: String, title: String) -> Problem {
+        Problem(slug, status: 409, title: title, detail: "We could not complete your order. Please order again.")
+    }
+
     static func idempotencyKeyReuse(with difference: String) -> Problem {
         Problem(
             "idempotency-key-reuse", status: 422, title: "Idempotency Key Reuse",

@@ -122,7 +122,6 @@ final class PaymentService: Sendable {
 
     /// The saga stores the detail of a rejection, so that must have no digits of the card.
     private static func requireApproval(_ outcome: ChargeOutcome) throws {
-        let orderAgain: String = "We could not complete your order. Please order again."
         switch outcome {
         case .settled(let charge) where charge.state == .approved: return
         case .settled:
@@ -137,8 +136,8 @@ final class PaymentService: Sendable {
                 "unknown-card-token", status: 422, title: "Unknown Card Token",
                 detail: "We could not process your order in time, and we keep card details only briefly. "
                     + "The items are back in your cart. Please order again.")
-        case .cancelled: throw Problem("charge-called-off", status: 409, title: "Charge Called Off", detail: orderAgain)
-        case .differs: throw Problem("charge-differs", status: 409, title: "Charge Differs", detail: orderAgain)
+        case .cancelled: throw Problem.rejectedStep("charge-called-off", title: "Charge Called Off")
+        case .differs: throw Problem.rejectedStep("charge-differs", title: "Charge Differs")
         }
     }
 }
