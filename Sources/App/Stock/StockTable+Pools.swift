@@ -4,10 +4,9 @@ extension StockTable {
     /// The `borrower` of the row in `stock_loans` whose `returned` is the home's deficit.
     static let deficitHolder: Int = 0
 
-    /// Returns the migration that creates `stock_loans` and `moved_stock`, for a component with a `partitionKey`.
+    /// Returns the migration that creates `stock_loans` and `moved_stock`, which every database with a `StockTable` needs.
     ///
-    /// - Parameter group: a migration group that nothing else uses. If the component has used `partitioning(of:group:)` before,
-    ///   pass the same one.
+    /// - Parameter group: a migration group that nothing else uses.
     public static func loanMigration(group: String) -> SQLMigration {
         // `moved_stock` has the units of the claims that moves have inserted, minus those that they have deleted.
         SQLMigration(

@@ -1,5 +1,3 @@
-import ApusPlacement
-
 /// An application's table of products with a limited number of units, such as seats or quotas. A database has at most one.
 ///
 /// It needs the primary key `id TEXT`, and the `BIGINT` columns `available`, `reserved`, `sold` and their sum `initial`.
@@ -19,20 +17,6 @@ public struct StockTable: Sendable {
     /// - Parameter name: a plain SQL identifier. With any other text, statements throw `SQLError`.
     public init(_ name: String) {
         self.name = "\(raw: name)"
-    }
-
-    /// Returns the partitioning of an adopted database. It has the tables for loans, and starts only the home with units.
-    ///
-    /// - Parameters:
-    ///   - tables: the application's tables that move between partitions.
-    ///   - group: a migration group that nothing else uses.
-    public func partitioning(of tables: [PartitionedTables], group: String) -> DatabaseSchema.Partitioning {
-        var partitioning = DatabaseSchema.Partitioning(tables: tables)
-        partitioning.migrations = [Self.loanMigration(group: group)]
-        partitioning.afterCreation = { number, connection in
-            if number != StockPool.home { try connection.execute("UPDATE \(name) SET initial = 0, available = 0") }
-        }
-        return partitioning
     }
 
     /// Adjusts the counters for claims that a resharding inserts (`isArrival`) or deletes, without changing the totals.

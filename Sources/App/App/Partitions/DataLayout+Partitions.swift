@@ -90,7 +90,6 @@ extension StoredDatabase {
                 "INSERT INTO apus_partition (identity, number, owner_epoch) VALUES (\(catalog.identity), \(schema.partition), 0)"
             )
             if schema.partition != 1 { try StoredGroup.deleteSeeds(in: self, connection) }
-            try schema.partitioning?.afterCreation?(schema.partition, connection)
         }
     }
 }

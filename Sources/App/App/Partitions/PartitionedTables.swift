@@ -51,9 +51,6 @@ extension DatabaseSchema {
         public var tables: [PartitionedTables]
         /// The migrations that only the databases of partitions have.
         public var migrations: [SQLMigration] = []
-        /// Runs in the transaction that makes a database part of a partition, with the partition's number. The first one has
-        /// the existing data, and the others only what the migrations have written.
-        public var afterCreation: (@Sendable (_ partition: Int, any SQLConnection) throws -> Void)?
         /// Runs at the source before the copy and before each switch, and returns a reason to wait, or nil.
         public var obstacle: (@Sendable (any SQLConnection) throws -> String?)?
         /// The bytes of the rows that a move reads or writes in one transaction.

@@ -75,9 +75,7 @@ final class SeatPartitions: Sendable {
     }
 
     static func migrate(_ database: any SQLDatabase) async throws {
-        try await database.migrate(
-            [StockQueue.migration(group: "queue")]
-                + StockTable("concerts").partitioning(of: [], group: "loans").migrations)
+        try await database.migrate([StockQueue.migration(group: "queue"), StockTable.loanMigration(group: "loans")])
         // The table of loans also has a column `version`.
         try await database.execute(
             """
