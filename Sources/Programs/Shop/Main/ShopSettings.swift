@@ -25,6 +25,9 @@ struct ShopSettings: Sendable {
         retention = try variables["SHOP_RETENTION"].map(Self.retention)
         carts = try CartReplication(variables)
         site = try SiteChoice(variables)
+        if site != nil, variables["APUS_RPC_PORT"] != nil {
+            throw AppError.invalid("APUS_RPC_PORT: a site can reject requests for outdated data only on its HTTP port")
+        }
         if site != nil, let carts, carts.listen != nil || !carts.peers.isEmpty {
             throw AppError.invalid(
                 "--site: sites share their carts by themselves; leave out --cart-listen and --cart-peers")

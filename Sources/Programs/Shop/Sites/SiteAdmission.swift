@@ -5,7 +5,7 @@ import ApusSiteHealth
 import ApusSites
 import ServiceLifecycle
 
-/// Holds back the public requests of a process until it has seen each replica of its site ready.
+/// Holds back the public requests of a process until it has seen the replicas that they need ready.
 ///
 /// Once is enough, because all instances and partitions share the replicated data, and a restore needs a restart.
 final class SiteAdmission: Service {
@@ -13,8 +13,9 @@ final class SiteAdmission: Service {
 
     private let site: LocalSite
     private let app: AppContext
-    private let isOpen: Locked<Bool> = Locked(false)
-    private let opening: Signal<Void> = Signal()
+    /// The replicas that have not been seen ready, each with the signal that ends the wait for it.
+    private let unready: Locked<[ShopPart: Signal<Void>]> = Locked(
+        Dictionary(uniqueKeysWithValues: ShopPart.siteStores.map { ($0.part, Signal<Void>()) }))
     /// By this time, a site that can reach the others has noticed that.
     private let staleReadsBegin: MonotonicTime = TimeSource.continuous.now() + SiteTiming().silence
 
@@ -23,31 +24,58 @@ final class SiteAdmission: Service {
         self.app = app
     }
 
-    /// Waits briefly until the site has caught up.
+    /// Waits briefly until the data of a request has caught up.
     ///
-    /// - Parameter isBrowsing: whether the site's own catalog will do if it has not.
     /// - Throws: `Problem` 503, also during a failure drill.
-    func admit(isBrowsing: Bool) async throws {
+    func admit(_ path: String, isRead: Bool) async throws {
         if site.network.drill == .fail { throw site.unavailable("is down for a drill") }
-        guard !isOpen.withLock({ $0 }) else { return }
+        guard !unready.withLock({ $0.isEmpty }) else { return }
+        let isBrowsing: Bool = isRead && Self.isCatalog(path)
+        let parts: [ShopPart] = isBrowsing ? [.inventory] : Self.parts(behind: path)
+        let signals: [Signal<Void>] = unready.withLock { unready in parts.compactMap { unready[$0] } }
+        guard !signals.isEmpty else { return }
         var allowsStaleRead: Bool = false
         if isBrowsing {
             allowsStaleRead = (try? await app.peer(Inventory.self).call(SiteCatalog.isSharedMethod)) == true
         }
         let wait: Duration = allowsStaleRead ? staleReadsBegin - TimeSource.continuous.now() : SiteReplica.timeout
-        if wait > .zero { try? await Deadline.within(wait) { [opening] in try await opening.value } }
-        guard allowsStaleRead || isOpen.withLock({ $0 }) else { throw site.notCaughtUp }
+        guard wait > .zero else { return }
+        do {
+            try await Deadline.within(wait) { for signal in signals { try await signal.value } }
+        } catch {
+            guard allowsStaleRead else { throw site.notCaughtUp }
+        }
     }
 
     func run() async throws {
-        try? await cancelWhenGracefulShutdown { [self] in
-            for (part, _) in ShopPart.siteStores {
-                while await !isReady(part) { try await TimeSource.continuous.sleep(for: Self.pollInterval) }
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { group in
+                for (part, _) in ShopPart.siteStores { group.addTask { try? await self.watch(part) } }
             }
-            isOpen.withLock { $0 = true }
-            opening.send()
         }
         try? await gracefulShutdown()
+    }
+
+    /// Returns whether a path only shows products, for which outdated data does no harm: an order checks the stock again.
+    private static func isCatalog(_ path: String) -> Bool {
+        path == "/" || path == "/products" || path.hasPrefix("/products/") || path.hasPrefix("/store/products/")
+    }
+
+    /// Carts and orders do not wait for the accounts, so that they also start while those are down. A page may use anything.
+    private static func parts(behind path: String) -> [ShopPart] {
+        switch path.split(separator: "/").first {
+        case "cart": [.cart]
+        case "orders": [.order]
+        case "users": [.user]
+        case "auth", "oauth": [.auth, .user]
+        case ".well-known": [.auth]
+        default: ShopPart.siteStores.map(\.part)
+        }
+    }
+
+    private func watch(_ part: ShopPart) async throws {
+        while await !isReady(part) { try await TimeSource.continuous.sleep(for: Self.pollInterval) }
+        unready.withLock { $0.removeValue(forKey: part) }?.send()
     }
 
     private func isReady(_ part: ShopPart) async -> Bool {

@@ -23,9 +23,7 @@ struct SiteMiddleware: RouterMiddleware {
         if !isRead { site.activity.record() }
         defer { if !isRead { site.activity.record() } }
         do {
-            if !Self.statusPaths.contains(path) {
-                try await admission.admit(isBrowsing: isRead && Self.isCatalog(path))
-            }
+            if !Self.statusPaths.contains(path) { try await admission.admit(path, isRead: isRead) }
             var response: Response = try await next(request, context)
             response.headers[Self.header] = label
             return response
@@ -34,11 +32,6 @@ struct SiteMiddleware: RouterMiddleware {
             if problem.status != 401 { problem.headers[Self.header.rawName] = label }
             throw problem
         }
-    }
-
-    /// Returns whether a path only shows products, for which outdated data does no harm: an order checks the stock again.
-    private static func isCatalog(_ path: String) -> Bool {
-        path == "/" || path == "/products" || path.hasPrefix("/products/") || path.hasPrefix("/store/products/")
     }
 
     private var label: String {
