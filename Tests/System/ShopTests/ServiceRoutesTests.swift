@@ -80,11 +80,12 @@ import Testing
 
     @Test(arguments: ["0", "1"])
     func `the public port is the same with and without a gateway`(gateway: String) async throws {
-        let variables = ["APUS_GATEWAY": gateway, "APUS_CORS_ORIGINS": "https://*.app.example"]
+        let variables = ["APUS_GATEWAY": gateway, "APUS_CORS_ORIGINS": "https://*.app.example", "APUS_FAULTS": "1"]
         try await ServiceBench.run(variables: variables) { bench in
             try await expectErrorsOfBodies(bench)
             try await expectPagesForBrowsers(bench)
             try await expectOtherSites(bench)
+            try await expectSettings(bench, hasGateway: gateway == "1")
         }
     }
 
@@ -118,6 +119,29 @@ import Testing
             #expect(problem.json["status"] == .integer(Int64(status)), "\(path)")
         }
         #expect(try await bench.call("GET", "/openapi.json").text.contains("/orders/{id}"))
+    }
+
+    private func expectSettings(_ bench: ServiceBench, hasGateway: Bool) async throws {
+        func set(_ name: String, to json: String) async throws {
+            let body = Array(#"{"value": \#(json)}"#.utf8)
+            let response = try await bench.call("PUT", "/internal/settings/\(name)", at: "dashboard-1", body: body)
+            try #require(response.status == 200, "\(response.text)")
+        }
+        let token = try await bench.newUser().accessToken
+        // A partition's handler explains its 503 to the buyer, although a front has passed it on.
+        try await set("order/accepting", to: "false")
+        try await eventually {
+            let rejected = try await bench.call("POST", "/orders", token: token, json: [:])
+            return rejected.status == 503 && rejected.text.contains("not accepted") && !rejected.text.contains("thrown_by")
+        }
+        try await set("faults/auth", to: #"{"failShare": 1}"#)
+        for path in ["/auth/login", "/auth/refresh"] {
+            let body: JSONValue = path == "/auth/login" ? ["email": "", "password": ""] : ["refresh_token": ""]
+            try await eventually { try await bench.call("POST", path, json: body).status == 500 }
+        }
+        guard hasGateway else { return }
+        try await set("resilience/user-host", to: #"{"rateLimit": {"permits": 1, "perMilliseconds": 3600000}}"#)
+        try await eventually { try await bench.call("POST", "/users", json: [:]).status == 429 }
     }
 
     private func expectOtherSites(_ bench: ServiceBench) async throws {

@@ -20,7 +20,13 @@ extension ComponentContext {
         requireKey(in: Input.self, of: "the method '\(signature.name)'", hasCaller: hasCaller)
         let owner = owner
         if environment.isFront {
-            return RPCService(signature.service) { $0.on(method) { try await owner.call(method, $0) } }
+            return RPCService(signature.service) {
+                $0.on(method) { input in
+                    do { return try await owner.call(method, input) } catch {
+                        throw OwnerProblems.restoring(error, of: signature)
+                    }
+                }
+            }
         }
 
         let partition = partition
@@ -29,8 +35,12 @@ extension ComponentContext {
             let pass: PartitionPass? =
                 try await KeyScope.isNested && !isForwarded
                 ? partition?.reenter(key) : partition?.enter(key, isForwarded: isForwarded)
-            return try await KeyScope.run(key, pass: pass, isRepeatable: signature.effect != .other) {
-                try await handler(input)
+            do {
+                return try await KeyScope.run(key, pass: pass, isRepeatable: signature.effect != .other) {
+                    try await handler(input)
+                }
+            } catch where partition != nil {
+                throw OwnerProblems.marking(error, of: signature)
             }
         }
         // Calls have no headers, so a second method marks those that were forwarded.

@@ -28,8 +28,9 @@ extension ComponentContext {
 
     /// Declares methods that have no partition key, and run in the partition that a call reaches.
     ///
-    /// A call from a partition stays there. `Peer.call(_:_:at:)` names one, and `Peer.callEach` asks all, as a report would. During a
-    /// resharding, a query also finds rows of keys that are elsewhere; `partition?.serves` tells which.
+    /// `Peer.call(_:_:at:)` names a partition, and `Peer.callEach` asks all, as a report would. Any other call goes to the owner of its
+    /// key, such as the `Caller`; without one, a call from a partition stays there. During a resharding, a query also finds rows of keys
+    /// that are elsewhere; `partition?.serves` tells which. It does not apply to plain routes.
     public func inEachPartition(_ declarations: () throws -> Void) rethrows {
         try declaring(in: .any, declarations)
     }
@@ -41,14 +42,22 @@ extension ComponentContext {
         let isElsewhere: Bool = place == .first && (partition?.number ?? 1) != 1
         if environment.isFront || isElsewhere {
             let route: PartitionRoute? = place == .first ? .partition(1) : nil
-            return RPCService(method.signature.service) { [owner] in
-                $0.on(method) { try await owner.call(method, $0, by: route) }
+            return RPCService(method.signature.service) { [owner, isFront = environment.isFront] in
+                $0.on(method) { input in
+                    do { return try await owner.call(method, input, by: route) } catch where isFront {
+                        throw OwnerProblems.restoring(error, of: method.signature)
+                    }
+                }
             }
         }
-        return RPCService(method.signature.service) {
+        return RPCService(method.signature.service) { [isOwner = partition != nil] in
             $0.on(method, batchQueue: batchQueue) { input in
-                // A caller in this process passes its own key on, which may be in another partition.
-                try await KeyScope.$key.withValue(nil) { try await handler(input) }
+                do {
+                    // A caller in this process passes its own key on, which may be in another partition.
+                    return try await KeyScope.$key.withValue(nil) { try await handler(input) }
+                } catch where isOwner {
+                    throw OwnerProblems.marking(error, of: method.signature)
+                }
             }
         }
     }

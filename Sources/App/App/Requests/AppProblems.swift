@@ -36,6 +36,7 @@ package enum AppProblems {
             metadata: ["error": "\(problem)"])
         problem.detail = "A part of the application is unavailable."
         problem.upstreamStatus = nil
+        problem.extensions[OwnerProblems.member] = nil
         return problem
     }
 }

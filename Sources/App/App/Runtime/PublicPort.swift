@@ -12,10 +12,12 @@ package enum PublicPort {
     ///   - components: at least one.
     ///   - corsOrigins: are allowed besides those of `App.cors`.
     ///   - innermost: runs inside `App.middleware`.
+    ///   - faults: is nil without `APUS_FAULTS`.
     ///   - checks: returns the checks of the instances that run a component now.
     package static func host(
         _ app: any App.Type, name: String? = nil, id: String, of components: [ComponentContext], settings: HostSettings,
         corsOrigins: [String] = [], innermost: [any MiddlewareProtocol<Request, Response, ServiceContext>] = [],
+        faults: FaultInjector? = nil,
         health checks: @escaping @Sendable (ComponentContext) -> [HealthRegistry] = { [$0.health] }
     ) throws -> ServiceHost {
         try checkDistinctRoutes(of: components)
@@ -63,10 +65,20 @@ package enum PublicPort {
         if !cors.origins.isEmpty { routes.add(middleware: try CORSHandler(cors)) }
         if !hubs.isEmpty, !app.middleware.isEmpty { routes.add(middleware: DeclaredStream.OriginalHead()) }
         for middleware in app.middleware + innermost { routes.add(middleware: middleware) }
-        for component in components { routes.addRoutes(component.router) }
+        var methods: [RPCService] = []
+        for component in components {
+            // The calls of a front get their faults from the owner.
+            if let injected = faults?.middleware(for: component.instance.component), !component.environment.isFront {
+                routes.group().add(middleware: injected).addRoutes(component.router)
+                methods += component.parts.exposed.map { $0.within(injected) }
+            } else {
+                routes.addRoutes(component.router)
+                methods += component.parts.exposed
+            }
+        }
         return ServiceHost(
             name ?? app.name, declarations: routes, id: id, store: components[0].store, settings: settings,
-            health: health, logger: logger, rpc: RPCService.merged(components.flatMap(\.parts.exposed)))
+            health: health, logger: logger, rpc: RPCService.merged(methods))
     }
 
     private static func routeRules(of components: [ComponentContext]) -> [String: RouteRules] {

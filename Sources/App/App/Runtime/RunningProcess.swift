@@ -39,9 +39,14 @@ package struct RunningProcess: Sendable {
         settings.sharedRegistry = assembly.runtime.registry
         settings.authenticate =
             assembly.runtime.settings.verifier?.authenticate ?? assembly.runtime.settings.host.authenticate
-        return try PublicPort.host(
+        let host: ServiceHost = try PublicPort.host(
             plan.app, name: name, id: id, of: contexts, settings: settings, corsOrigins: plan.environment.corsOrigins,
-            innermost: assembly.middleware, health: assembly.health)
+            innermost: assembly.middleware, faults: assembly.runtime.faults, health: assembly.health)
+        // Behind a gateway, each component has a host of its own. The calls of a front are admitted by the owner.
+        if plan.hasGateway, let own = contexts.first, !own.environment.isFront {
+            assembly.runtime.policies?.add(host.policy, as: LivePolicies.host(of: own.instance.component))
+        }
+        return host
     }
 
     private func check(login: [LoginProvider], logger: Logger) throws {
