@@ -57,10 +57,7 @@ private final class Passage: ChannelInboundHandler {
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        // A response is a TLS record of the type 23. The handshake before it must pass.
-        let isResponse = unwrapInboundIn(data).readableBytesView.first == 23
         let isLost = losesNext.withLock { losesNext in
-            guard isResponse else { return false }
             defer { losesNext = false }
             return losesNext
         }
