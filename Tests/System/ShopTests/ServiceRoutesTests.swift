@@ -132,7 +132,8 @@ import Testing
         try await set("order/accepting", to: "false")
         try await eventually {
             let rejected = try await bench.call("POST", "/orders", token: token, json: [:])
-            return rejected.status == 503 && rejected.text.contains("not accepted") && !rejected.text.contains("thrown_by")
+            return rejected.status == 503 && rejected.text.contains("not accepted")
+                && !rejected.text.contains("thrown_by")
         }
         try await set("faults/auth", to: #"{"failShare": 1}"#)
         for path in ["/auth/login", "/auth/refresh"] {

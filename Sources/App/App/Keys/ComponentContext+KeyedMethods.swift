@@ -39,7 +39,7 @@ extension ComponentContext {
                 return try await KeyScope.run(key, pass: pass, isRepeatable: signature.effect != .other) {
                     try await handler(input)
                 }
-            } catch where partition != nil {
+            } catch  where partition != nil {
                 throw OwnerProblems.marking(error, of: signature)
             }
         }

@@ -44,7 +44,7 @@ extension ComponentContext {
             let route: PartitionRoute? = place == .first ? .partition(1) : nil
             return RPCService(method.signature.service) { [owner, isFront = environment.isFront] in
                 $0.on(method) { input in
-                    do { return try await owner.call(method, input, by: route) } catch where isFront {
+                    do { return try await owner.call(method, input, by: route) } catch  where isFront {
                         throw OwnerProblems.restoring(error, of: method.signature)
                     }
                 }
@@ -55,7 +55,7 @@ extension ComponentContext {
                 do {
                     // A caller in this process passes its own key on, which may be in another partition.
                     return try await KeyScope.$key.withValue(nil) { try await handler(input) }
-                } catch where isOwner {
+                } catch  where isOwner {
                     throw OwnerProblems.marking(error, of: method.signature)
                 }
             }
