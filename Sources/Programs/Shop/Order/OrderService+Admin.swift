@@ -30,8 +30,12 @@ extension OrderService {
     func recent(limit: Int) async throws -> RecentOrders {
         var orders: [RecentOrder] = []
         for order in try await store.recent(limit: limit) where store.serves(order.userID) {
-            let progress: SagaStatus? = try await app.withKey(order.userID) { try await saga.status(of: order.id) }
-            orders.append(RecentOrder(order, saga: progress))
+            do {
+                let progress: SagaStatus? = try await app.withKey(order.userID) { try await saga.status(of: order.id) }
+                orders.append(RecentOrder(order, saga: progress))
+            } catch let problem as Problem where problem == .keyIsElsewhere {
+                // The buyer has just moved, so another partition lists the order.
+            }
         }
         return RecentOrders(orders: orders)
     }

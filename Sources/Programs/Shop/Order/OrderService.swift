@@ -196,6 +196,10 @@ final class OrderService: Sendable {
 
     // MARK: 3. The saga
 
+    /// Tolerates errors for about half a minute. A peer that is down costs no attempts until the step's deadline.
+    private static let retry: RetryPolicy = RetryPolicy(
+        maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
+
     /// Declares the saga, whose names are stored, and shown to buyers.
     ///
     /// Each peer recognizes a repeated step by the order's ID, and rejects one that arrives after its undo. The detail of a
@@ -203,9 +207,6 @@ final class OrderService: Sendable {
     private static func declareSaga(in app: ComponentContext, carts: Peer, inventory: Peer, payments: Peer)
         -> SagaHandle<OrderSagaState>
     {
-        // This tolerates errors for about half a minute. A peer that is down costs no attempts until the deadline.
-        let retry = RetryPolicy(
-            maxAttempts: 8, baseDelay: .milliseconds(200), multiplier: 2, maxDelay: .seconds(10), jitter: .full)
         let deadline: Duration = .seconds(120)
         let steps: [SagaStep<OrderSagaState>] = [
             .call(carts, CartRPC.checkOut, named: "create", retry: retry, deadline: deadline) { $0.checkout },
@@ -230,7 +231,10 @@ final class OrderService: Sendable {
         guard saga.status.phase == .compensated else { return ending }
         ending.status = .cancelled
         ending.reason = saga.status.rejection ?? "We could not process your order in time. Please order again."
-        ending.isUnpaid = saga.status.failedStep == "charge"
+        if saga.status.failedStep == "charge", let charge = saga.status.steps.first(where: { $0.name == "charge" }) {
+            // An outage of the payment service ends the step at its deadline instead, and says nothing about the buyer.
+            ending.isUnpaid = saga.status.rejection != nil || charge.attempts == retry.maxAttempts
+        }
         return ending
     }
 

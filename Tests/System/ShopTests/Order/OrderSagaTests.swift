@@ -59,6 +59,17 @@ struct OrderSagaTests {
         }
     }
 
+    @Test func `a silent bank counts as unpaid, and an outage of the payment service does not`() async throws {
+        try await Shop.test { app in
+            for (problem, count) in [(Problem(status: 503), 0), (Problem.badGateway("The bank did not respond."), 1)] {
+                app.fake([PaymentRPC.charge.failing(problem)])
+                try await app.buyer("ada").order()
+                try await app.settled()
+                #expect(try await app.rowCount(of: Orders.self, in: "unpaid_orders") == count)
+            }
+        }
+    }
+
     @Test func `a full shop queues orders, takes their carts, and then rejects further ones`() async throws {
         try await Shop.test { app in
             try await app.set(OrderSettings.Key.maxRunning, to: 1)
