@@ -97,6 +97,9 @@ extension ComponentContext {
         }
     }
 
+    /// The current limit of `configureSagas`, if there is one.
+    package var maxConcurrentSagas: Int? { parts.sagaLimits?.maxConcurrent.map { max(1, $0.value) } }
+
     private func makeCoordinator() -> SagaCoordinator {
         var settings = SagaCoordinator.Settings()
         // Each running request can have a saga that does not queue, which would cost it two more commits.

@@ -34,6 +34,7 @@ struct Backlog: Sendable {
             WHERE ended_at_ms IS NULL ORDER BY id
             """)
         var running: [String] = []
+        let isFull: Bool = rows.count { $0["owner"] != .null } >= process.context.maxConcurrentSagas ?? .max
         // A request may be waiting for a parked saga too.
         hasSagas = hasSagas || !rows.isEmpty
         for row in rows where try !row.decode("is_dead", as: Bool.self) {
@@ -50,7 +51,8 @@ struct Backlog: Sendable {
             let isClaimed = try row.decode("owner", as: String?.self) != nil
             let isWaiting = !isClaimed && due > clock.time.now()
             items.append(Item(name: name, due: isWaiting ? due : nil, isTimer: saga.isAsleep))
-            if isWaiting { continue }
+            // A queued saga waits for a running one, which may need the clock to advance.
+            if isWaiting || (!isClaimed && isFull) { continue }
             if !isClaimed { process.wakeCoordinators() }
             let now: Date = clock.wall.date
             running += repeatElement(name, count: max(1, steps.count { $0.retryAt ?? now <= now }))

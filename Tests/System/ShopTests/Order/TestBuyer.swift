@@ -4,7 +4,7 @@ import Testing
 
 @testable import shop
 
-/// A client of the JSON API in `Shop.test`. Without an account it gets no mail, but can do everything else.
+/// A client of the JSON API in `Shop.test`.
 struct TestBuyer {
     let app: TestApp
     let id: String
@@ -49,7 +49,11 @@ struct TestBuyer {
 }
 
 extension TestApp {
-    func buyer(_ id: String) -> TestBuyer { TestBuyer(app: self, id: id) }
+    /// Returns a buyer who need not have an account. The mails to one who has none fail.
+    func buyer(_ id: String) -> TestBuyer {
+        allowFailures(of: "mail-order")
+        return TestBuyer(app: self, id: id)
+    }
 
     func rowCount(of component: any Component.Type, in source: SQLQuery) async throws -> Int {
         try await database(of: component).query("SELECT 1 FROM \(source)").count
