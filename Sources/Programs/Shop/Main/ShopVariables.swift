@@ -75,7 +75,7 @@ struct ShopVariables: AppExtension {
         // The shop's ports must open while the control plane is down.
         plan.runtime.reservesNames = false
         // Processes already have names in a cluster (which sets APUS_GATEWAY) and as replicas on PostgreSQL alone.
-        let isNamed: Bool = AppVariables.current["APUS_GATEWAY"] != nil || plan.runtime.usesPostgresEngines
+        let isNamed: Bool = try AppVariables.current.flag("APUS_GATEWAY") == true || plan.runtime.usesPostgresEngines
         if !isNamed || InstancePlan.variableNames.contains(where: { variables[$0] != nil }) {
             plan.runtime.instances = try InstancePlan.instances(replacing: plan.runtime)
         }

@@ -21,7 +21,9 @@ enum ReleasedOrders {
         // An earlier release rejects a database that has an unknown migration in one of its own groups.
         SQLMigration("standard storage", group: "order-sale") { _ in },
         SQLMigration("1 sagas and jobs", group: "order-upgrade") { sql in
-            try sql.execute("DELETE FROM apus_sagas WHERE name IN ('refund', 'refund-without-restock')")
+            let refunds: SQLQuery = "FROM apus_sagas WHERE name IN ('refund', 'refund-without-restock')"
+            try sql.execute("DELETE FROM apus_saga_signals WHERE saga_id IN (SELECT id \(refunds))")
+            try sql.execute("DELETE \(refunds)")
             try adaptOpenSagas(in: sql)
             try removeCardDigits(in: sql)
             try addKeysToSagas(in: sql)
@@ -92,6 +94,10 @@ enum ReleasedOrders {
     /// Gives each saga the ID and the record that its start would write today. The ID of a user needs no escapes.
     private static func addKeysToSagas(in sql: any SQLConnection) throws {
         let keyedID: SQLQuery = "'/' || user_id || '/order/' || orders.id"
+        // These record the interventions of operators. Their foreign key would keep a saga's ID from changing.
+        let signals: [SQLRow] = try sql.query(
+            "SELECT \(keyedID), name, payload FROM apus_saga_signals JOIN orders ON orders.id = saga_id")
+        try sql.execute("DELETE FROM apus_saga_signals WHERE saga_id IN (SELECT id FROM orders)")
         try sql.execute(
             """
             INSERT INTO apus_saga_ids (id, fingerprint, partition_key)
@@ -102,6 +108,9 @@ enum ReleasedOrders {
             UPDATE apus_sagas SET id = (SELECT \(keyedID) FROM orders WHERE orders.id = apus_sagas.id)
             WHERE id IN (SELECT id FROM orders)
             """)
+        try sql.execute(each: signals) {
+            "INSERT INTO apus_saga_signals (saga_id, name, payload) VALUES (\(list: $0.values))"
+        }
     }
 
     private static func enqueueJobs(in sql: any SQLConnection) throws {

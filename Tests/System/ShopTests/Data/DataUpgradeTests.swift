@@ -22,12 +22,14 @@ import Testing
         try await orders.execute("UPDATE apus_sagas SET steps = \(plainSteps) WHERE id = \(open[1])")
         try await orders.execute("UPDATE apus_sagas SET steps = \(decidedSteps) WHERE id = \(open[2])")
         try await orders.execute("INSERT INTO order_drafts VALUES ('ADA', 'DRAFT', \([UInt8]("{}".utf8)))")
+        try await orders.execute("INSERT INTO apus_saga_signals VALUES (\(open[0]), 'apus.intervention/1', '{}')")
 
         for _ in 1...2 {
             try await ShopStart(data: URL(filePath: sample.file("shop-data"))).migrate()
             let keyed: [String] = try await texts("SELECT '/' || user_id || '/order/' || id FROM orders ORDER BY 1")
             #expect(try await texts("SELECT id FROM apus_sagas ORDER BY 1") == keyed)
             #expect(try await texts("SELECT id FROM apus_saga_ids ORDER BY 1") == keyed)
+            #expect(try await texts("SELECT saga_id FROM apus_saga_signals") == keyed.filter { $0.hasSuffix(open[0]) })
             let jobs: [String] = try await texts("SELECT name FROM apus_workflows ORDER BY 1")
             #expect(jobs == [Refund.job.name, Refund.job.name, OrderDraft.job.name])
             #expect(try await texts("SELECT id FROM apus_sagas WHERE error || steps LIKE '%ending in%'") == [])
