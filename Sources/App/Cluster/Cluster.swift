@@ -38,9 +38,9 @@ public struct Cluster: AppExtension {
 
     public func configure(_ plan: inout RunPlan) throws {
         if try ConsolePlan(plan.variables) != nil { plan.runtime.directories.append(ConsolePlan.directory) }
+        _ = try Self.publicOrigin(in: plan.variables)
         guard plan.hasGateway else { return }
         _ = try gatewaySettings(for: plan)
-        _ = try Self.publicOrigin(in: plan.variables)
         // Components would take a preserved instance for one that is ready.
         if plan.parts == [RunPlan.gateway] { plan.runtime.selfPreservation = SelfPreservation() }
     }
