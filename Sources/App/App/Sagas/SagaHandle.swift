@@ -170,9 +170,13 @@ public final class SagaHandle<State: Codable & Sendable>: Sendable {
         while let status = try await currentStatus(of: id, key: key) {
             let remaining: Duration = end - app.time.now()
             if status.phase.isFinal || remaining <= .zero || app.health.isDraining { return status }
-            let timeout: Duration = min(intervals.next(), remaining)
-            if let last = try? await Deadline.within(timeout, on: app.time, { try await ended.value }) { return last }
-            try Task.checkCancellation()
+            let nextRead: MonotonicTime = app.time.now() + min(intervals.next(), remaining)
+            // `App.test` advances its clock only for a wait of at most `pollInterval`.
+            while case let timeout = min(Self.pollInterval, nextRead - app.time.now()), timeout > .zero {
+                let last: SagaStatus? = try? await Deadline.within(timeout, on: app.time) { try await ended.value }
+                if let last { return last }
+                try Task.checkCancellation()
+            }
         }
         return nil
     }
