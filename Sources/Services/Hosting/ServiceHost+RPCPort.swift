@@ -115,7 +115,7 @@ extension ServiceHost {
         }
     }
 
-    /// Converts `services` to gRPC, skipping and logging any that protobuf cannot express. Adds health and reflection.
+    /// Converts `services` to gRPC, skipping and logging any that protobuf cannot express. Adds health, and reflection unless the port is private.
     private func grpcServices(_ services: [RPCService], _ logger: Logger) throws -> [GRPCService] {
         var (all, described): ([GRPCService], [RPCService]) = ([], [])
         for service in services {
@@ -131,6 +131,7 @@ extension ServiceHost {
             }
         }
         all.append(rpcHealth.service)
+        guard settings.privatePort == nil else { return all }
         // If building the descriptors fails, reflection omits the message types. The methods remain callable.
         let descriptors = (try? ProtoFiles(described).descriptors).map { [$0] } ?? []
         let reflection = try GRPCReflection(services: all, descriptors: [StandardDescriptors.bytes] + descriptors)

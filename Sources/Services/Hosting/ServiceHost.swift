@@ -107,11 +107,15 @@ public struct ServiceHost: Service {
         self.store = store ?? ownStore!
         errors = ErrorMapper(format: settings.errorFormat, policy: policy, translate: settings.translateError)
         StandardRoutes(health: health, metrics: self.metrics, settings: settings).add(to: declarations)
-        if !rpc.isEmpty { declarations.addMethods(of: rpc, describesProto: settings.rpcPort != nil) }
+        // The callers of a private port share its Swift types, and describing those would only delay the start.
+        let described: [RPCService] = settings.privatePort == nil ? rpc : []
+        let describesProto: Bool = !described.isEmpty && settings.rpcPort != nil
+        if !rpc.isEmpty { declarations.addMethods(of: rpc, describesProto: describesProto) }
         if !rpc.isEmpty, settings.servesJSONRPC { declarations.addJSONRPC(of: rpc, further: batchResponder, errors) }
         if settings.openAPIDocument != nil || !rpc.isEmpty {
             declarations.addOpenAPI(
-                settings.openAPIDocument ?? OpenAPIDocument.encode(name, rpc, errorType: settings.errorFormat.bodyType))
+                settings.openAPIDocument
+                    ?? OpenAPIDocument.encode(name, described, errorType: settings.errorFormat.bodyType))
         }
         table = declarations.table()
         settings.partition?.set(.starting, of: name)
