@@ -1,12 +1,13 @@
 import ApusApp
 import ApusRPC
+import TestSupport
 import Testing
 
 @testable import shop
 
 /// Tests the amount that a buyer is charged, and the data and attempts that are denied to strangers.
 struct BuyerTrustTests {
-    @Test(arguments: ["rows", "crdt"])
+    @Test(arguments: ["rows", "crdt"].prefix(Search.count(1, of: 2)))
     func `an order is for the cart that it names, and stays off the public page`(carts: String) async throws {
         try await ServiceBench.run(variables: ["SHOP_CARTS": carts]) { bench in
             let token = try await bench.newUser().accessToken

@@ -14,7 +14,13 @@ struct ShardMergeTests {
         case none, afterFirstRetirement, duringCopy
     }
 
-    @Test(.tags(.engines), arguments: Tier.cases([false], system: [true]), Interruption.allCases)
+    /// A released sample has the merge without an interruption.
+    private static let cases: [(Bool, Interruption)] =
+        Search.isWhole
+        ? [false, true].flatMap { onServer in Interruption.allCases.map { (onServer, $0) } }
+        : Tier.cases([(false, .afterFirstRetirement), (false, .duringCopy)], system: [(true, .duringCopy)])
+
+    @Test(.tags(.engines), arguments: cases)
     func `a start merges the shards, and locks out a process on them`(onServer: Bool, interruption: Interruption)
         async throws
     {
