@@ -40,9 +40,6 @@ public final class OperatorSettings: Sendable {
         }
     }
 
-    /// Returns whether a center with this namespace has been added.
-    public func knows(_ namespace: String) -> Bool { registered.withLock { $0[namespace] != nil } }
-
     /// All settings, sorted by namespace and key.
     public var settings: [Setting] {
         centers.flatMap { center in center.entries.map { Setting($0, in: center.namespace) } }
