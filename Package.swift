@@ -916,7 +916,7 @@ house.tests(
         "shop", "apus", "Primitives", "Channels", "Resilience", "KV", "Observability", "SQL", "Coordination", "RPC",
         "Hosting", "Gateway", "Transactions", "Messaging", "Security", "Console", "Deployment", "Consistency", "Sites",
         "Storage", "Postgres", "Runtime", "App", "Cluster", "Etcd", "Placement", "Testing", "ShopImport",
-        "ShopLoad", "Stock", "HTTP", "CSV", "Text", "Traffic",
+        "ShopLoad", "Stock", "HTTP", "CRDT", "CSV", "Text", "Traffic",
     ], support: ["TestSupport", "TestTiers"],
     using: [
         .argumentParser, .asyncHTTPClient, .crypto, .httpTypes, .jwtKit, .lifecycle, .logging, .nioCore, .nioHTTP1,

@@ -29,7 +29,9 @@ struct ShopFlagsTests {
         #expect(plan.runtime.data.directory.lastPathComponent == "shop-data")
     }
 
-    @Test func `the standard variables apply, and only a stateless shop has its engines on PostgreSQL`() async throws {
+    @Test(.tags(.linux)) func `the standard variables apply, and only a stateless shop has its engines on PostgreSQL`()
+        async throws
+    {
         var variables = ["PORT": "9000", "DATABASE_URL": "postgres://db/shop", "BROKER_URL": "amqp://mq"]
         let withDisk = try await ShopStart.plan([], variables)
         #expect(withDisk.port.port == 9000)
