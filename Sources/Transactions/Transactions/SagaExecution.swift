@@ -130,6 +130,8 @@ final class SagaExecution {
                 do {
                     let isSaved = try await store(save)
                     next = try saved(save, revision: isSaved ? revision : nil, in: &group)
+                } catch let error as SagaWriteError where writing == nil {
+                    next = try await park(afterFailedEnd: error, in: &group)
                 } catch let error as SagaWriteError {
                     next = try writesFailed(with: error, in: &group)
                 }
@@ -171,14 +173,20 @@ final class SagaExecution {
 
     @inline(never)
     private func writesFailed(with error: SagaWriteError, in group: inout Group) throws -> Next {
-        guard let failed = writing.take() else {
-            // No attempt is at fault, so the saga stays as it was last saved, and continues from there.
-            logger.error("cannot write the end of the saga", metadata: ["error": "\(error.cause)"])
-            throw error
-        }
+        guard let failed = writing.take() else { throw error }
         machine = failed.before
         let outcome = failed.attempt.writesFailed(with: error.cause)
         return try step(.finished(ticket: failed.attempt.work.ticket, outcome), at: checkTime(), in: &group)
+    }
+
+    /// Parks a saga whose `writesAtEnd` have failed. No attempt is at fault, so it stays as it was last saved.
+    @inline(never)
+    private func park(afterFailedEnd error: SagaWriteError, in group: inout Group) async throws -> Next {
+        let id: String = saga.record.id
+        let stored: SagaRecord = try await coordinator.store.database.transaction { try SagaStore.record(id, in: $0) }
+        machine = coordinator.machine(for: stored, of: definition)
+        let reason: String = "cannot write the end of the saga: \(SagaState.message(of: error.cause))"
+        return try step(.parked(reason: reason), at: coordinator.clock.now(), in: &group)
     }
 
     @inline(never)

@@ -97,18 +97,15 @@ struct StartedSagaTests {
         }
     }
 
-    @Test func `a saga whose end cannot be written does not end`() async throws {
+    @Test func `a saga whose end cannot be written is parked`() async throws {
         try await Post.test { app in
-            let database = try app.database(of: Parcels.self)
-            try await database.execute("ALTER TABLE ends RENAME TO hidden")
+            app.allowFailures(of: "parcel")
+            try await app.database(of: Parcels.self).execute("DROP TABLE ends")
             try await app.call(Parcels.send, Parcel(id: "a", userKey: "ada"), as: "ada")
-            let before = try await app.call(Parcels.steps, "a", as: "ada")
-            #expect(before.last != "hand over succeeded")
-
-            try await database.execute("ALTER TABLE hidden RENAME TO ends")
             try await app.settled()
-            let ends = try await app.call(Parcels.ends, NoContent())
-            #expect(ends == ["a succeeded -"])
+            let saga = try #require(try await app.sagas(of: Parcels.self).first)
+            #expect(saga.phase == .stuck)
+            #expect(saga.error?.hasPrefix("cannot write the end of the saga") == true)
         }
     }
 }

@@ -12,7 +12,7 @@ extension ComponentContext {
     ///   - checkpoints: with `.decisions`, the saga saves its progress less often, and repeats more steps after a crash. Its steps must
     ///     then be made by `call`, `tcc` and `transaction`. For others, set `Saga.hasFixedState` and `Saga.checkpoints`.
     ///   - ended: runs in the transaction that stores the saga's end, and so takes effect once, whether the saga has succeeded or was
-    ///     compensated. It must change nothing but the database. If it throws, the saga does not end, and repeats its last step.
+    ///     compensated. It must change nothing but the database. If it throws, the saga is parked before its last step.
     public func saga<State>(
         _ name: String, of state: State.Type, checkpoints: SagaCheckpoints = .everyStep, steps: [SagaStep<State>],
         ended: (@Sendable (State, SagaOutcome, any SQLConnection) throws -> Void)? = nil
