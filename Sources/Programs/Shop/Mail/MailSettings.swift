@@ -18,8 +18,7 @@ struct MailSettings: Sendable {
     }
 
     func summary(data: String) -> String {
-        variables["SMTP_URL"] ?? variables["SMTP_URL_FILE"] == nil
-            ? "Mails are written to \(data)/mail." : "Mails are sent by SMTP, from \(sender)."
+        variables.isSet("SMTP_URL") ? "Mails are sent by SMTP, from \(sender)." : "Mails are written to \(data)/mail."
     }
 
     private var sender: String { variables["MAIL_FROM"] ?? Self.defaultSender }
