@@ -1,7 +1,7 @@
-public import ArgumentParser
+import ArgumentParser
 
 /// The flags of a restore that put partitions at other locations than the first.
-public struct RestoreOptions: ParsableArguments {
+struct RestoreOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Restore a partition to its own directory or postgres:// URL; may be repeated.",
@@ -9,12 +9,12 @@ public struct RestoreOptions: ParsableArguments {
     var partition: [String] = []
 
     /// Creates the options for the argument parser. Use them as an `@OptionGroup`.
-    public init() {}
+    init() {}
 
     /// Returns the locations by the number of the partition.
     ///
     /// - Throws: `AppError.invalid`, which never quotes the text: it may hold a password.
-    public func locations() throws -> [Int: DataLocation] {
+    func locations() throws -> [Int: DataLocation] {
         try DataLocation.byPartition(partition, from: "--partition")
     }
 }

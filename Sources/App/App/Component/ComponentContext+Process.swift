@@ -1,6 +1,6 @@
 public import ApusCoordination
 import ApusObservability
-public import Foundation
+import Foundation
 
 /// The resources of the process, for a component that does by itself what `Component` would do for it.
 extension ComponentContext {
@@ -28,7 +28,7 @@ extension ComponentContext {
     public var faults: FaultInjector? { environment.runtime()?.faults }
 
     /// The data directory; nil in `App.test`, and with the store and the broker on PostgreSQL, where a process keeps no files.
-    public var dataDirectory: URL? {
+    var dataDirectory: URL? {
         environment.runtime().flatMap { $0.settings.usesPostgresEngines ? nil : $0.settings.data.directory }
     }
 

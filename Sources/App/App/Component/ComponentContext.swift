@@ -39,7 +39,6 @@ public final class ComponentContext: @unchecked Sendable {
         var hasWorkflows: Bool = false
         var sagaIDRetention: Duration? = .seconds(365 * 86_400)
         var internalRoutes: [(Router<ServiceContext>) throws -> Void] = []
-        var internalMiddleware: [any MiddlewareProtocol<Request, Response, ServiceContext>] = []
         var settings: [any AnySetting] = []
         var secrets: [Secret] = []
         var policies: [String] = []
@@ -112,7 +111,7 @@ public final class ComponentContext: @unchecked Sendable {
     }
 
     /// The limits and timeouts for the calls that reach this component through the private port.
-    public var hostSettings: HostSettings {
+    package var hostSettings: HostSettings {
         get { parts.hostSettings }
         set { declare { $0.hostSettings = newValue } }
     }
@@ -125,11 +124,6 @@ public final class ComponentContext: @unchecked Sendable {
     /// A request through a gateway gets 404.
     public func internalRoutes(_ add: @escaping (Router<ServiceContext>) throws -> Void) {
         declare { $0.internalRoutes.append(add) }
-    }
-
-    /// Adds middleware around all internal routes, outermost first. It sees database failures as a `Problem`.
-    public func internalMiddleware(_ middleware: some MiddlewareProtocol<Request, Response, ServiceContext>) {
-        declare { $0.internalMiddleware.append(middleware) }
     }
 
     /// Records a declaration.

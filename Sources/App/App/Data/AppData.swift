@@ -51,7 +51,7 @@ public final class AppData: Sendable {
     }
 
     /// Whether this process runs components whose data is partitioned.
-    public var isPartitioned: Bool { partitions != nil }
+    package var isPartitioned: Bool { partitions != nil }
 
     /// Returns a component's main database followed by its further shards, or nothing if it has no open database.
     ///

@@ -1,4 +1,4 @@
-public import ApusCoordination
+package import ApusCoordination
 import ApusPrimitives
 import ApusStorage
 public import Foundation
@@ -64,7 +64,7 @@ public struct DataDirectory: Sendable {
     }
 
     /// Opens the embedded store, which locks the directory against all other processes.
-    public func openStore() throws -> EmbeddedStore {
+    package func openStore() throws -> EmbeddedStore {
         do {
             return try EmbeddedStore(directory: url.appending(path: Self.registry).path)
         } catch let error as CoordinationError where error.code == .locked {
@@ -77,7 +77,7 @@ public struct DataDirectory: Sendable {
     /// Locks the names of this process's instances, and keeps out any process that uses the embedded store.
     ///
     /// Two instances with the same name would take over each other's sagas.
-    public func lock(instances: [String]) async throws -> InstanceLocks {
+    package func lock(instances: [String]) async throws -> InstanceLocks {
         var locks: [FileLock] = [
             try await lock(Self.lockPath(in: url), isShared: true) { inUse(" with its own registry (process \($0))") }
         ]
@@ -140,11 +140,11 @@ public struct DataDirectory: Sendable {
 }
 
 /// The locks that a process holds on a shared data directory, for as long as it keeps this value.
-public struct InstanceLocks: Sendable {
+package struct InstanceLocks: Sendable {
     fileprivate let locks: Locked<[FileLock]>
 
     /// Lets other processes run these instances.
-    public func release() {
+    package func release() {
         locks.withLock { $0 = [] }
     }
 }

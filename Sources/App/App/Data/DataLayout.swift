@@ -15,9 +15,9 @@ public struct DataLayout: Sendable {
         /// The setting that distinguishes instances.
         public var instanceSetting: String = "APUS_INSTANCE"
         /// The setting for the members of a shared control plane.
-        public var controlPlaneSetting: String = "APUS_ENDPOINTS"
+        package var controlPlaneSetting: String = "APUS_ENDPOINTS"
         /// The setting for the address of RabbitMQ.
-        public var brokerSetting: String = "BROKER_URL"
+        package var brokerSetting: String = "BROKER_URL"
         /// The noun for one installation of the application. It follows the article "a".
         public var deployment: String = "deployment"
         /// The noun for a directory.
@@ -58,7 +58,7 @@ public struct DataLayout: Sendable {
     /// Calls `body` with every existing database and its schema's name. Nothing is created or migrated.
     ///
     /// - Throws: `AppError` if there is no data, `SQLError`, or the error of `body`.
-    public func withDatabases<T>(
+    package func withDatabases<T>(
         _ settings: DataSettings, _ body: ([(name: String, database: any SQLDatabase)]) async throws -> T
     ) async throws -> T {
         try await withStoredDatabases(settings) { all, _ in try await body(all.map { ($0.schema.name, $0.database) }) }

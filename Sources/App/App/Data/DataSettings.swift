@@ -14,7 +14,7 @@ public struct DataSettings: Sendable, Equatable {
     /// The variables that have the secrets and keys of the components.
     var secrets: SecretSource = SecretSource()
     /// Whether data without partitions becomes the first partition. Data that has partitions keeps them in any case.
-    public var isPartitioned: Bool = false
+    package var isPartitioned: Bool = false
     /// The process's one budget of connections to each PostgreSQL server. Nil gives each database its own connections.
     public var connections: PostgresConnections?
 

@@ -1,21 +1,21 @@
-public import ApusHosting
+import ApusHosting
 import ApusRPC
-public import Hummingbird
+import Hummingbird
 import Logging
 
 /// Maps database failures to responses: 409, 413 or 422 if the values of the request cannot be stored, 503 if nothing was done,
 /// and 502 if the outcome is unknown.
 ///
 /// The hosts of an `App` do this by themselves. Add it to the router of a `ServiceHost`, or inside a middleware that must see the result.
-public struct DatabaseProblems: RouterMiddleware {
+struct DatabaseProblems: RouterMiddleware {
     /// The request context of a `ServiceHost`.
-    public typealias Context = ServiceContext
+    typealias Context = ServiceContext
 
     /// Creates the middleware, which logs to the logger of each request.
-    public init() {}
+    init() {}
 
     /// Calls `next`, and rethrows a database failure as a `Problem`.
-    public func handle(
+    func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {

@@ -57,5 +57,5 @@ extension StoredDatabase {
     /// Returns whether this database belongs to a partition.
     ///
     /// - Throws: `SQLError`.
-    public func isPartitioned() async throws -> Bool { try await fenceRow() != nil }
+    package func isPartitioned() async throws -> Bool { try await fenceRow() != nil }
 }

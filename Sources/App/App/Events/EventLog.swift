@@ -1,4 +1,4 @@
-public import ApusCoordination
+package import ApusCoordination
 package import ApusHTTP
 package import ApusPrimitives
 import Foundation
@@ -65,7 +65,7 @@ public struct EventLog: Service {
     }
 
     /// Its entry in the registry. Waits until it listens.
-    public var registration: ServiceInstance {
+    package var registration: ServiceInstance {
         get async throws {
             var entry = ServiceInstance(
                 service: Self.service, id: instance.id, host: instance.host, port: try await port.address.port ?? 0)

@@ -1,12 +1,12 @@
 import ApusCoordination
-public import ServiceLifecycle
+package import ServiceLifecycle
 
 extension AppRuntime {
     /// After this time, a process serves the keys of those partitions that run.
     private static let partitionTimeout: Duration = .seconds(20)
 
     /// Returns whether this process runs a component by `partitionOwner`, instead of adding it itself.
-    public func isPartitioned(_ component: String) -> Bool {
+    package func isPartitioned(_ component: String) -> Bool {
         data.partitions != nil && layout.partitionedSchemas.contains { $0.name == component }
     }
 
@@ -14,7 +14,7 @@ extension AppRuntime {
     ///
     /// - Parameter build: is called whenever the process takes a partition over, with a runtime whose `partition` is set. It
     ///   must `add` each of the instances to that runtime.
-    public func partitionOwner(
+    package func partitionOwner(
         build: @escaping @Sendable (inout AppRuntime, [ComponentInstance]) async throws -> Void
     ) -> (any Service)? {
         let instances: [ComponentInstance] = partitionedInstances
@@ -72,7 +72,7 @@ extension ComponentContext {
     public var partition: Partition? { environment.partition }
 
     /// The name under which to claim sagas. All owners of a partition have the same, so a successor resumes them immediately.
-    public var sagaOwner: String {
+    package var sagaOwner: String {
         partition.map { "\(instance.component)-p\($0.number)" } ?? instance.id + environment.claimSuffix
     }
 }

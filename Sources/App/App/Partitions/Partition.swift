@@ -76,12 +76,12 @@ public final class Partition: Sendable {
     package var isDisputed: Bool { state.withLock { $0.isDisputed } }
 
     /// Whether a resharding is removing this partition.
-    public var isBeingRemoved: Bool { !self.set.catalog.goal.contains(number) }
+    package var isBeingRemoved: Bool { !self.set.catalog.goal.contains(number) }
 
     /// Whether it is being removed and serves no key any more, so that it must return whatever it has borrowed.
     ///
     /// Once it is true, no cancellation brings a key back.
-    public var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isAnnounced) }
+    package var isVacated: Bool { isBeingRemoved && !slots.values.contains(where: \.isAnnounced) }
 
     /// Whether slots are moving in or out. The tables then also have rows of keys that the partition does not serve.
     public var isMoving: Bool { state.withLock { $0.gate.isMoving } }
@@ -144,7 +144,7 @@ public final class Partition: Sendable {
     }
 
     /// Returns when the partitions that keys have come from have published their events. A relay calls it before it publishes.
-    public func waitForEarlierEvents() async throws {
+    package func waitForEarlierEvents() async throws {
         while let change = state.withLock({ $0.gate.states.values.contains { $0.phase == .arrived } ? $0.change : nil })
         {
             try await change.value
@@ -152,7 +152,7 @@ public final class Partition: Sendable {
     }
 
     /// Adds a condition for the removal of this partition, which is asked repeatedly once all slots have left.
-    public func beforeRemoval(_ isDone: @escaping @Sendable () async throws -> Bool) {
+    package func beforeRemoval(_ isDone: @escaping @Sendable () async throws -> Bool) {
         state.withLock { $0.removalChecks.append(isDone) }
     }
 

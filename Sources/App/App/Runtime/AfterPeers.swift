@@ -1,13 +1,13 @@
-public import ApusCoordination
-public import ServiceLifecycle
+package import ApusCoordination
+package import ServiceLifecycle
 
 /// Starts a service once the components that it calls are registered, or after `timeout`.
 ///
 /// After a long downtime, a saga's step is past its deadline and has one attempt left, which must not fail only because a
 /// peer starts a moment later. The sagas and jobs of a component wait like this for each `ComponentContext.peer`.
-public struct AfterPeers: Service {
+package struct AfterPeers: Service {
     /// The longest wait, since not all work needs every peer.
-    public static let timeout: Duration = .seconds(5)
+    package static let timeout: Duration = .seconds(5)
 
     private let peers: [String]
     private let directory: ServiceDirectory
@@ -20,7 +20,7 @@ public struct AfterPeers: Service {
     /// - Parameters:
     ///   - peers: the names of the components.
     ///   - partition: a partitioned peer counts only if it runs in this partition, under the same owner.
-    public init(
+    package init(
         peers: [String], directory: ServiceDirectory, partition: Partition? = nil, work: any Service,
         time: TimeSource = .continuous
     ) {
@@ -32,7 +32,7 @@ public struct AfterPeers: Service {
     }
 
     /// Waits for the peers, the timeout or graceful shutdown, then runs the service and rethrows its error.
-    public func run() async throws {
+    package func run() async throws {
         try? await cancelWhenGracefulShutdown {
             try await Deadline.within(Self.timeout, on: time) {
                 for await _ in directory.changes() {
@@ -51,7 +51,7 @@ public struct AfterPeers: Service {
 
 extension ComponentContext {
     /// Returns a service that starts `work` like a saga, after the components of the earlier calls of `peer`.
-    public func afterPeers(_ work: any Service) -> any Service {
+    package func afterPeers(_ work: any Service) -> any Service {
         let peers: [String] = parts.requiredPeers.filter { $0 != instance.component }
         guard !peers.isEmpty, environment.routing != nil else { return work }
         return AfterPeers(peers: peers, directory: directory, partition: partition, work: work)

@@ -3,19 +3,19 @@ import ApusOTLP
 import ApusObservability
 import ApusPrimitives
 import ApusText
-public import ArgumentParser
+package import ArgumentParser
 import Foundation
 import NIOCore
 import NIOPosix
-public import ServiceLifecycle
+package import ServiceLifecycle
 
 /// The life of an application's process, from its command line to its exit status.
-public enum AppProcess {
+package enum AppProcess {
     /// The time that a graceful shutdown may take, after which the services are cancelled.
-    public static let shutdownTimeout: Duration = .seconds(30)
+    package static let shutdownTimeout: Duration = .seconds(30)
 
     /// Runs a command. An error becomes one line on standard error, and status 64 for an invalid setting, or else 1.
-    public static func main(_ root: any ParsableCommand.Type) async {
+    package static func main(_ root: any ParsableCommand.Type) async {
         FileLimit.raise()
         do {
             var command = try root.parseAsRoot()
@@ -44,7 +44,7 @@ public enum AppProcess {
     ///
     /// - Parameter announcement: waits until the process is ready, and returns the text to print. Then systemd is notified.
     /// - Throws: the error of a service.
-    public static func run(
+    package static func run(
         _ services: [any Service], logger: Logger, announcement: @escaping @Sendable () async throws -> String
     ) async throws {
         let announcer = ClosureService {
@@ -66,7 +66,7 @@ public enum AppProcess {
     ///
     /// - Parameter names: the flags or variables that set the host and the port.
     /// - Throws: `AppError`.
-    public static func checkAddress(_ host: String, _ port: Int, names: (host: String, port: String)) async throws {
+    package static func checkAddress(_ host: String, _ port: Int, names: (host: String, port: String)) async throws {
         do {
             try await Listener.bootstrap { $0.close(promise: nil) }.bind(host: host, port: port).get().close()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {

@@ -1,33 +1,33 @@
-public import ApusCoordination
+package import ApusCoordination
 import ApusEtcd
 import ApusHTTP
 import ApusKV
 import ApusPrimitives
 import ApusRabbitMQ
-public import ApusRuntime
-public import ServiceLifecycle
+package import ApusRuntime
+package import ServiceLifecycle
 
 /// The components of one process, with the store, databases and broker that they share.
 ///
 /// `App` creates one for its `run` command. An `App` with an `AppExtension` replaces the direct use of this type, of `AppProcess`
 /// and of `EventSubscription`, even for a program with its own flags. A program that still uses it must `add` each instance,
 /// pass `sharedServices` and `hosts` to `AppProcess.run`, and `close` it afterwards.
-public struct AppRuntime: Sendable {
+package struct AppRuntime: Sendable {
     /// The store of the registry and the settings.
-    public let store: any CoordinationStore & Service
+    package let store: any CoordinationStore & Service
     /// The registered instances of all processes.
-    public let directory: ServiceDirectory
+    package let directory: ServiceDirectory
     /// The open databases.
-    public let data: AppData
+    package let data: AppData
     /// The destination of outbox relays.
-    public let events: any EventBrokers
+    package let events: any EventBrokers
     /// The embedded brokers of this process.
-    public let eventLogs: [EventLog]
+    package let eventLogs: [EventLog]
     /// The hosts of the instances that were added.
-    public private(set) var hosts: [ServiceHost] = []
+    package private(set) var hosts: [ServiceHost] = []
     package private(set) var contexts: [ComponentContext] = []
     /// The partition whose instances this runtime has; nil for the runtime of the process.
-    public private(set) var partition: Partition?
+    package private(set) var partition: Partition?
     let layout: DataLayout
     package internal(set) var settings: RuntimeSettings
     let subscriptions: [EventSubscription]
@@ -59,7 +59,7 @@ public struct AppRuntime: Sendable {
     ///   - subscriptions: those of all components of the application, wherever they run.
     ///   - prepare: is called with the name and the databases of each component, after all were accepted and migrated.
     /// - Throws: an error whose description is one line for the operator. Everything that was opened is closed again.
-    public init(
+    package init(
         _ layout: DataLayout, subscriptions: [EventSubscription], settings: RuntimeSettings, logger: Logger,
         prepare: (String, [ComponentDatabase]) async throws -> Void = { _, _ in }
     ) async throws {
@@ -169,7 +169,7 @@ public struct AppRuntime: Sendable {
     }
 
     /// The services that the hosts depend on, in the order of their start. The first is the store.
-    public var sharedServices: [any Service] {
+    package var sharedServices: [any Service] {
         let controls: [(any Service)?] = [policies, faults, privatePort]
         var common: [any Service] = [store, directory, data.maintenance, events] + schemaWatchers
         common += controls.compactMap(\.self) + (mesh?.services ?? [])
@@ -184,7 +184,7 @@ public struct AppRuntime: Sendable {
     /// Returns the broker from which an instance consumes.
     ///
     /// - Throws: `AppError` if its component has no subscription.
-    public func broker(of instance: ComponentInstance) throws -> any MessageBroker {
+    package func broker(of instance: ComponentInstance) throws -> any MessageBroker {
         if let shared = events as? SharedBroker { return shared.broker }
         if let log = eventLogs.first(where: { $0.instance == instance }) { return log.broker }
         throw AppError("\(instance.component) has no subscription")
@@ -194,7 +194,7 @@ public struct AppRuntime: Sendable {
     ///
     /// - Throws: the error of `build`; `AppError` for declarations that contradict each other.
     @discardableResult
-    public mutating func add(
+    package mutating func add(
         _ instance: ComponentInstance, clock: WallClock = .system, build: (ComponentContext) async throws -> Void
     ) async throws -> ServiceHost {
         let databases =
@@ -250,7 +250,6 @@ public struct AppRuntime: Sendable {
             // The application's middleware, which may require a user, applies only to later routes.
             runs?.add(to: router)
             eventRoutes?.add(to: router)
-            for middleware in context.parts.internalMiddleware { router.add(middleware: middleware) }
             if let injected { router.add(middleware: injected) }
             router.add(middleware: DatabaseProblems())
             for add in context.parts.internalRoutes { try add(router) }
@@ -265,7 +264,7 @@ public struct AppRuntime: Sendable {
     /// Returns when every instance of this process has its settings, listens, and can be called.
     ///
     /// - Throws: the error with which a host failed to start; `CancellationError`.
-    public func waitUntilReady() async throws {
+    package func waitUntilReady() async throws {
         try await directory.waitUntilReady()
         for (host, context) in zip(hosts, contexts) {
             try await host.waitUntilReady()
@@ -281,19 +280,19 @@ public struct AppRuntime: Sendable {
     }
 
     /// Returns a service that starts `service`, such as a gateway, after `waitUntilReady`.
-    public func whenReady(_ service: any Service) -> any Service {
+    package func whenReady(_ service: any Service) -> any Service {
         service.starting { try await waitUntilReady() }
     }
 
     /// Records those of `RuntimeSettings.directories` that were created after the runtime, so that their loss is noticed.
     ///
     /// - Throws: `AppError`.
-    public func recordDirectories() throws {
+    package func recordDirectories() throws {
         try DataDirectory(layout, at: settings.data.directory).record(directories: settings.directories)
     }
 
     /// Releases the data directory. Call it after all services have ended, or if the start fails.
-    public func close() async { await resources.close() }
+    package func close() async { await resources.close() }
 
     /// Returns a text that distinguishes this run of a process from all others.
     static func newRunID() -> String { String(UInt64.random(in: 1 << 44..<1 << 48), radix: 16) }

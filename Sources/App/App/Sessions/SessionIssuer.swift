@@ -36,7 +36,7 @@ public struct SessionIssuer: Sendable {
     }
 
     /// Returns the issuer's public keys, followed by `SessionSettings.furtherKeys`.
-    public func acceptedKeys() async throws -> JSONWebKeySet {
+    package func acceptedKeys() async throws -> JSONWebKeySet {
         JSONWebKeySet(keys: try await signingKeys.published().keys + settings.furtherKeys())
     }
 

@@ -28,7 +28,7 @@ public struct FaultInjector: Service {
     /// Returns the middleware for the router and the `RPCService`s of one service.
     ///
     /// - Parameter prefix: the start of the paths that get no faults, such as those that switch them off.
-    public func middleware(for service: String, except prefix: String? = nil) -> FaultMiddleware {
+    package func middleware(for service: String, except prefix: String? = nil) -> FaultMiddleware {
         FaultMiddleware(center: center, service: service, exemptPrefix: prefix)
     }
 
@@ -37,16 +37,16 @@ public struct FaultInjector: Service {
 }
 
 /// Applies the current fault of a `FaultInjector` to each request and call. A failure is `Problem` 500.
-public struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
+package struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
     /// The request context of a `ServiceHost`.
-    public typealias Context = ServiceContext
+    package typealias Context = ServiceContext
 
     let center: ConfigCenter
     let service: String
     let exemptPrefix: String?
 
     /// Applies the current delay and failure share to a request, and calls `next` unless the request fails.
-    public func handle(
+    package func handle(
         _ request: Request, context: ServiceContext,
         next: @concurrent (Request, ServiceContext) async throws -> Response
     ) async throws -> Response {
@@ -55,7 +55,7 @@ public struct FaultMiddleware: RouterMiddleware, RPCMiddleware {
     }
 
     /// Applies the current delay and failure share to an RPC call, and runs `call` unless it fails.
-    public func run<Answer: Sendable>(
+    package func run<Answer: Sendable>(
         _ method: RPCSignature, _ call: @escaping @Sendable () async throws -> Answer
     ) async throws -> Answer {
         try await inject()

@@ -1,5 +1,5 @@
 import ApusCoordination
-public import ApusPlacement
+package import ApusPlacement
 import HTTPTypes
 import NIOCore
 
@@ -9,7 +9,7 @@ extension ServiceClient {
     /// Both bodies are held in memory. A POST or PATCH is retried only if the other partition has not begun it.
     ///
     /// - Throws: as `send`; `Problem` 503 if the request has been forwarded before.
-    public func forward(_ request: Request, to service: String, route: PartitionRoute) async throws -> Response {
+    package func forward(_ request: Request, to service: String, route: PartitionRoute) async throws -> Response {
         do {
             guard !request.isForwardedByPartition else {
                 throw Problem.unavailable(

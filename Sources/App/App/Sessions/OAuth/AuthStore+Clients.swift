@@ -42,7 +42,7 @@ extension AuthStore {
     /// Every service rejects its tokens once `SessionIssuer.maintenance` has published that, which it does each second.
     ///
     /// - Returns: false if there is no such client.
-    public func removeClient(_ id: String, now: Int64) async throws -> Bool {
+    package func removeClient(_ id: String, now: Int64) async throws -> Bool {
         try await database.transaction { connection in
             try connection.execute(
                 "UPDATE sessions SET revoked_at = \(now) WHERE client_id = \(id) AND revoked_at IS NULL")

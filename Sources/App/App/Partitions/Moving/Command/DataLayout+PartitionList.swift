@@ -9,7 +9,7 @@ extension DataLayout {
     /// A line follows for each loss of commits that the operator has not accepted.
     ///
     /// - Throws: `AppError` if the data is not partitioned; `SQLError` if the first partition is unreachable.
-    public func describePartitions(_ settings: DataSettings) async throws -> String {
+    package func describePartitions(_ settings: DataSettings) async throws -> String {
         let partitions = try await PartitionSet(existing: self, settings: settings)
         defer { partitions.control.close() }
         let catalog: PartitionCatalog = partitions.catalog

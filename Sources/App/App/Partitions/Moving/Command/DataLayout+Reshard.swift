@@ -10,7 +10,7 @@ extension DataLayout {
     /// - Throws: `AppError`, `SQLError` or `ValidationError` if the resharding cannot begin or be cancelled. Afterwards
     ///   `CancellationError`, or `AppError` if another call has cancelled the resharding, or if a removed partition
     ///   keeps rows of keys.
-    public func reshard(_ settings: DataSettings, _ options: ReshardOptions, report: (String) -> Void) async throws {
+    package func reshard(_ settings: DataSettings, _ options: ReshardOptions, report: (String) -> Void) async throws {
         try options.validate()
         let partitions = try await PartitionSet(existing: self, settings: settings)
         defer { partitions.control.close() }
