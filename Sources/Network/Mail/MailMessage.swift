@@ -2,7 +2,7 @@ import ApusPrimitives
 
 /// An auto-generated mail in plain text, HTML or both (RFC 5322; RFC 6532 for non-ASCII addresses). None of its text
 /// can inject a header.
-public struct MailMessage: Sendable {
+package struct MailMessage: Sendable {
     private static let usualHeaderBytes: Int = 512
     /// Quoted-printable never produces `=_`, so no body contains this.
     private static let boundary: String = "=_alternative"
@@ -15,9 +15,9 @@ public struct MailMessage: Sendable {
     private let text: String
     private let unixSeconds: Int64
     /// Further headers, whose values are treated like the subject. One with an invalid name is left out.
-    public var headers: [(name: String, value: String)] = []
+    package var headers: [(name: String, value: String)] = []
     /// An HTML body, which is sent as an alternative to the text, or alone if the text is empty. The caller escapes it.
-    public var html: String?
+    package var html: String?
     package var copies: [MailAddress] = []
     package var replyTo: MailAddress?
 
@@ -28,7 +28,7 @@ public struct MailMessage: Sendable {
     ///     Other bytes become `_`.
     ///   - subject: is truncated to 300 characters, and its line breaks become spaces.
     ///   - unixSeconds: the date, in seconds since 1970.
-    public init(
+    package init(
         id: String, from sender: MailAddress, to recipients: [MailAddress], subject: String, text: String,
         unixSeconds: Int64
     ) {
@@ -46,7 +46,7 @@ public struct MailMessage: Sendable {
     }
 
     /// The encoded message, for `SMTPClient.send` or an `.eml` file.
-    public var bytes: [UInt8] {
+    package var bytes: [UInt8] {
         var output: [UInt8] = []
         output.reserveCapacity(Self.usualHeaderBytes + text.utf8.count)
         func add(_ part: String) {
